@@ -4,6 +4,7 @@
 
 #include "base/suggestion.h"
 #include "sim/base/node_set.h"
+#include "sim/base/number.h"
 #include "sim/base/pool.h"
 #include "sim/scenarios/scenario.h"
 
@@ -69,7 +70,7 @@ static const struct option_info {
     [OPTION_SET] = {"--set", AT(CLI_RUN) | QUESTIONS, false, true},
     [OPTION_JSON] = {"--json", AT(CLI_RUN) | AT(CLI_SWARM) | QUESTIONS, false, false},
     [OPTION_CSV] = {"--csv", AT(CLI_RUN) | QUESTIONS, false, false},
-    [OPTION_SVG] = {"--svg", AT(CLI_RUN) | SURVEYS, false, false},
+    [OPTION_SVG] = {"--svg", AT(CLI_RUN) | QUESTIONS, false, false},
     [OPTION_TRACE] = {"--trace", AT(CLI_RUN) | AT(CLI_REPLAY) | AT(CLI_PLAN), false, false},
     [OPTION_NO_MEMO] = {"--no-memo", AT(CLI_RUN) | AT(CLI_SWARM) | AT(CLI_REPLAY), true, false},
     [OPTION_WORKERS] = {"--workers", AT(CLI_RUN) | AT(CLI_SWARM) | QUESTIONS, false, false},
@@ -208,7 +209,7 @@ static bool cli_read_number(const char *name, const char *text, const char *unit
                             double most, double *out)
 {
     char *end = NULL;
-    double value = strtod(text, &end);
+    double value = number_parse(text, unit, &end);
 
     if (end == text || *end != '\0' || !isfinite(value) || value < least || value > most)
         return cli_error("%s: invalid value '%s'; expected a number from %g to %g %s", name, text,

@@ -54,7 +54,7 @@ static const char run_text[] =
     "  --seed N          Random seed (default: 1)\n"
     "  --nodes N         Number of nodes (default: set by the scenario). With 500 or more,\n"
     "                    each variant runs only once unless you set --repetitions\n"
-    "  --duration S      Simulated time in seconds (default: set by the scenario)\n"
+    "  --duration S      Simulated time, such as 90 or 5m (default: set by the scenario)\n"
     "  --set NAME=VALUE  Change a setting from `aurora-sim settings`; can be repeated.\n"
     "                    --NAME VALUE is equivalent\n"
     "  --no-memo         Make every node verify signatures and decrypt packets itself. This\n"

@@ -12,7 +12,7 @@
     "To vary a setting, pass a list such as 10,100,1000, or a range and a number of\n"     \
     "values, such as 0%..50%/6. Every setting in `aurora-sim settings` also works as an\n" \
     "option, for example --loss 5% or --rtt-ms 80. As in aurora-node, --probe-interval,\n" \
-    "--suspicion-min and --orphan-grace are in seconds.\n"
+    "--suspicion-min and --orphan-grace are in seconds, or have a unit, as in 500ms.\n"
 
 #define INTERVALS                                                                            \
     "The number after ± is the margin of the 95% confidence interval for the mean. It is\n" \
@@ -45,6 +45,7 @@ const char help_plan[] =
     "are simulated. To get started, copy one of the example plans in share/aurora/plans under\n"
     "the installation prefix: three-regions.plan, office-and-cloud.plan or edge.plan.\n"
     "\n" RESULTS "  --trace FILE      Write one line per event, for use with `aurora-sim why`\n"
+    "  --svg FILE        Plot the share of all peers that each site sees over time\n"
     "  --repetitions N   Number of days to simulate and average (default: 3, or 1 with --trace)\n"
     "  --probe-interval S, --suspicion-min S, --orphan-grace S\n"
     "                    Same as the options of aurora-node\n"
@@ -81,7 +82,7 @@ const char help_limits[] =
     "  --loss P,...      Packet loss (default: 0%..50%/6)\n"
     "  --rtt-ms MS,...   Round-trip times (default: 20,200,1000,2000)\n"
     "  --nodes N         Number of nodes (default: 20)\n"
-    "  --duration S      Simulated seconds per run (default: 120)\n"
+    "  --duration S      Simulated time per run, such as 90 or 5m (default: 120)\n"
     "  --repetitions N   Runs per combination (default: 3)\n" RESULTS
     "  --svg FILE        Write the plot as SVG\n"
     "\n" RANGES "\n" INTERVALS "\n"
@@ -95,7 +96,7 @@ const char help_sweep[] =
     "shows the mean of every measurement.\n"
     "\n"
     "  --nodes N,...     Cluster sizes (default: set by the scenario)\n"
-    "  --duration S      Simulated time in seconds (default: set by the scenario)\n"
+    "  --duration S      Simulated time, such as 90 or 5m (default: set by the scenario)\n"
     "  --repetitions N   Runs per combination (default: 3)\n"
     "  --set NAME=VALUES Same as --NAME VALUES\n" RESULTS
     "  --svg FILE        Write plots as SVG, with the first setting on the x axis\n"

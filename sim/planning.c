@@ -90,6 +90,84 @@ static void found_begin(struct planned *planned)
         ((double *)(void *)planned->found)[i] = NAN;
 }
 
+static size_t timeline_bytes(size_t capacity)
+{
+    return sizeof(struct timeline) + capacity * sizeof(double[SITES_MAX]);
+}
+
+/* The first world has no events, so it is plotted only if there is no other. */
+static void timelines_begin(struct planned *planned)
+{
+    const struct day *day = planned->day;
+
+    for (size_t i = day->world_count > 1; i < day->world_count; i++) {
+        size_t parts = day->worlds[i].end - day->worlds[i].first;
+        size_t capacity = plan_world_s(day, i) + parts * PLAN_CONVERGENCE_MAX_S;
+
+        planned->timelines[i] = pool_shared(timeline_bytes(capacity));
+        planned->timelines[i]->capacity = capacity;
+    }
+}
+
+static void planned_free(struct planned *planned)
+{
+    for (size_t i = 0; i < planned->day->world_count; i++)
+        if (planned->timelines[i] != NULL)
+            pool_shared_free(planned->timelines[i],
+                             timeline_bytes(planned->timelines[i]->capacity));
+    pool_shared_free(planned->found, planned->repetitions * sizeof(struct day_found));
+}
+
+/* Estimates the real time that a plan takes. Timing its first seconds would not do, because they
+ * register all peers at once. The factors are fitted to plans of 5 to 500 nodes on one machine. */
+static double estimate_s(const struct planned *planned, size_t repetitions, size_t workers)
+{
+    double nodes = (double)plan_nodes(planned->plan), total_s = 0, longest_s = 0;
+    double node_us = 20 + 2.5 * planned->plan->registrations_per_min;
+    double cores = fmin((double)workers, (double)pool_cores());
+
+    for (size_t i = 0; i < planned->day->world_count; i++) {
+        total_s += plan_world_s(planned->day, i);
+        longest_s = fmax(longest_s, plan_world_s(planned->day, i));
+    }
+    return fmax(longest_s, total_s * (double)repetitions / cores) * nodes * node_us / 1e6;
+}
+
+/* Prepares the progress line's estimate, and warns of a long run even without a terminal. */
+static void announce_time(const struct planned *planned, struct batch *batch)
+{
+    size_t workers = pool_workers(batch->pool);
+
+    for (size_t i = 0; i < batch->count; i++)
+        batch->total_s += plan_world_s(planned->day, i % planned->day->world_count);
+    batch->estimate_s = estimate_s(planned, planned->repetitions, workers);
+    double all_min = ceil(batch->estimate_s / 60);
+    double one_min = ceil(estimate_s(planned, 1, workers) / 60);
+    if (all_min <= 1)
+        return;
+    fprintf(stderr, "aurora-sim: this plan takes roughly %.0f min", all_min);
+    if (one_min < all_min)
+        fprintf(stderr, ", or %.0f min with --repetitions 1", one_min);
+    fputc('\n', stderr);
+}
+
+/* Returns the command that repeats this run. The caller frees it. */
+static char *plan_command(const struct cli *cli)
+{
+    char *text = NULL;
+    size_t len = 0;
+    FILE *file = open_memstream(&text, &len);
+
+    if (file == NULL)
+        abort();
+    fprintf(file, "aurora-sim plan %s --seed %" PRIu64, cli->word[0], cli->seed);
+    for (enum setting i = 0; i < SETTINGS; i++)
+        if (cli->settings.is_given[i])
+            setting_print(file, &cli->settings, i);
+    fclose(file);
+    return text;
+}
+
 static void write_story(FILE *file, const struct result *result)
 {
     fprintf(file, "%s: %s\n\n", result->scenario, result->what);
@@ -104,7 +182,7 @@ static enum exit_status tell_day(const struct cli *cli, struct outputs *outputs,
                                  double began_s)
 {
     const struct plan *plan = planned->plan;
-    char what[120], command[300], failure[OUTCOME_TEXT_BYTES];
+    char what[120], failure[OUTCOME_TEXT_BYTES], *command = plan_command(cli);
     struct result result = {
         .scenario = cli->word[0],
         .what = what,
@@ -123,8 +201,6 @@ static enum exit_status tell_day(const struct cli *cli, struct outputs *outputs,
     snprintf(what, sizeof(what), "%zu nodes at %zu site%s, %g registrations per minute",
              result.nodes, plan->site_count, plan->site_count == 1 ? "" : "s",
              plan->registrations_per_min);
-    snprintf(command, sizeof(command), "aurora-sim plan %s --seed %" PRIu64, cli->word[0],
-             cli->seed);
     result_sum(&result, batch->outcomes);
     story_tell(planned, result.report, result.people);
     enum exit_status status = outputs_write(outputs, &result, write_story);
@@ -134,6 +210,7 @@ static enum exit_status tell_day(const struct cli *cli, struct outputs *outputs,
     }
     report_free(result.report);
     report_free(result.people);
+    free(command);
     return status;
 }
 
@@ -156,6 +233,8 @@ static enum exit_status live_day(const struct cli *cli, const struct plan *plan,
     if (trace != NULL && !cli->settings.is_given[SET_REPETITIONS])
         planned.repetitions = 1; /* one repetition is enough for a trace */
     found_begin(&planned);
+    if (cli->svg != NULL)
+        timelines_begin(&planned);
     struct batch batch = {
         .name = "plan",
         .count = day.world_count * planned.repetitions,
@@ -164,12 +243,13 @@ static enum exit_status live_day(const struct cli *cli, const struct plan *plan,
         .context = &planned,
     };
     enum exit_status status = EXIT_INTERRUPTED;
+    announce_time(&planned, &batch);
     if (batch_run(&batch))
         status = tell_day(cli, outputs, &planned, &batch, began_s);
     else
         outputs_stop_trace(outputs);
     batch_free(&batch);
-    pool_shared_free(planned.found, planned.repetitions * sizeof(struct day_found));
+    planned_free(&planned);
     return status;
 }
 

@@ -2,6 +2,9 @@
 /* ranges.c - parses lists and ranges of values */
 #include "sim/ranges.h"
 
+#include "sim/base/number.h"
+#include "sim/cluster/alias.h"
+
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,11 +21,14 @@ static bool add_value(struct range *range, const char *text, size_t len)
     return true;
 }
 
-/* Parses "5" or "5%", ignoring the percent sign. Returns NAN for anything else. */
-static double range_text_number(const char *text)
+/* Parses "5", a duration, or "5%", ignoring the percent sign. Returns NAN for anything else. */
+static double range_text_number(const struct range *range, const char *text)
 {
+    const struct alias *alias = alias_find(range->name, strlen(range->name));
+    enum setting which = setting_find(range->name, strlen(range->name));
+    const char *unit = which < SETTINGS ? setting_info(which)->unit : "";
     char *end = NULL;
-    double number = strtod(text, &end);
+    double number = number_parse(text, alias != NULL ? alias->unit : unit, &end);
 
     return end == text || (*end != '\0' && strcmp(end, "%") != 0) ? NAN : number;
 }
@@ -38,7 +44,7 @@ static bool add_values(struct range *range, const char *text, size_t len, size_t
     if (slash != NULL)
         *slash = '\0';
     unsigned long count = slash != NULL ? strtoul(slash + 1, &rest, 10) : 0;
-    double from = range_text_number(copy), to = range_text_number(second);
+    double from = range_text_number(range, copy), to = range_text_number(range, second);
     if (!isfinite(from) || !isfinite(to) || count < 2 || count > RANGE_VALUES_MAX || *rest != '\0')
         return cli_error("%s: invalid range '%.*s'; expected START..END/COUNT, such as 0%%..50%%/6",
                          range->name, (int)len, text);
@@ -75,5 +81,5 @@ double range_number(const struct range *range, size_t value)
 {
     const char *text = range->value[value];
 
-    return strchr(text, '%') != NULL ? range_text_number(text) / 100 : range_text_number(text);
+    return range_text_number(range, text) / (strchr(text, '%') != NULL ? 100 : 1);
 }

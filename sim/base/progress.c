@@ -46,9 +46,11 @@ void progress_show(struct progress *progress, size_t done, size_t total, double 
             total, virtual_s);
     print_time(elapsed_s);
     fputs(" elapsed", stderr);
-    if (part > 0.01 && part < 1) {
+    /* The initial estimate counts like a tenth of a run, so the measured speed soon takes over. */
+    double weight = progress->estimate_s > 0 ? 0.1 : 0;
+    if (part + weight > 0.01 && part < 1) {
         fputs(", about ", stderr);
-        print_time(elapsed_s / part - elapsed_s);
+        print_time((1 - part) * (elapsed_s + weight * progress->estimate_s) / (part + weight));
         fputs(" remaining", stderr);
     }
     fflush(stderr);

@@ -8,6 +8,7 @@
 struct progress {
     const char *name;
     double began_s, shown_s; /* real time when the run began and the line was last updated */
+    double estimate_s;       /* real time that the run is expected to take, or 0 */
     bool is_terminal;        /* if false, nothing is shown */
     bool is_shown;
 };

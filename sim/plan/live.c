@@ -7,13 +7,16 @@
 #include "sim/report/interval.h"
 #include "sim/scenarios/scenario.h"
 
+#include <assert.h>
 #include <math.h>
 #include <stdio.h>
 
 enum {
     STEP_MS = 100,
     WARM_UP_MS = 30000,
-    WHOLE_BOUND_MS = 120000,
+    AFTERMATH_MS = 15000, /* simulated after the last event, so that plots show the recovery */
+    REJOIN_MS = 10000, /* for this long, it is normal that a restarted node still counts as dead */
+    HEARTBEAT_MS = 30000,
     WHOLE_STEP_MS = 10,
     NO_EVENT = 255,
     ID_BYTES = 32,
@@ -22,13 +25,17 @@ enum {
 struct life {
     const struct planned *planned;
     const struct plan *plan;
+    const struct day_world *world;
     struct day_found *found;
     struct cluster *cluster;
     struct sites sites;
     struct registrations registrations;
-    uint8_t *killed_by;                 /* event that killed each node, or NO_EVENT */
-    uint64_t since_us[PLAN_EVENTS_MAX]; /* when each event began */
+    uint8_t *killed_by; /* event that killed each node, or NO_EVENT */
+    struct detection detections[PLAN_EVENTS_MAX];
     uint64_t active;
+    uint64_t measured; /* the active events that began in this world */
+    struct timeline *timeline;
+    uint64_t elapsed_ms; /* since the end of the warm-up */
 };
 
 static bool is_on(uint64_t events, size_t event)
@@ -119,6 +126,54 @@ static void set_sites(struct life *life)
     set_losses(life);
 }
 
+/* --- The peers that nodes see --- */
+
+static void witness_name(size_t site, char id[ID_BYTES])
+{
+    snprintf(id, ID_BYTES, "site-%zu", site);
+}
+
+/* Acts as the client of the peer by which a site's visibility is measured. It needs the TTL of the
+ * other peers, because the grace period depends on the TTL. Runs once a second. */
+static void witness_renew(struct life *life, size_t site)
+{
+    size_t home = site_begin(life, site);
+    char id[ID_BYTES];
+
+    while (!cluster_is_running(life->cluster, home))
+        if (++home == life->sites.end[site])
+            return;
+    witness_name(site, id);
+    if (!cluster_sees_peer(life->cluster, home, id))
+        cluster_ask_register(life->cluster, home, id, REGISTRATION_TTL_S);
+    else if (life->elapsed_ms % HEARTBEAT_MS < 1000)
+        cluster_ask_heartbeat(life->cluster, home, id);
+}
+
+/* For each site, computes this percentile of the shares of all peers that its nodes list. */
+static void measure_shares(const struct life *life, double rank, double shares[SITES_MAX])
+{
+    size_t nodes = cluster_nodes(life->cluster), sites = life->sites.count;
+    double *visible = memory_new(nodes, sizeof(*visible));
+    size_t live = registrations_live(&life->registrations, life->cluster, visible) + sites;
+    char id[ID_BYTES];
+
+    for (size_t site = 0; site < sites; site++) {
+        witness_name(site, id);
+        for (size_t node = 0; node < nodes; node++)
+            visible[node] += cluster_sees_peer(life->cluster, node, id);
+    }
+    for (size_t site = 0; site < sites; site++) {
+        size_t count = 0;
+
+        for (size_t node = site_begin(life, site); node < life->sites.end[site]; node++)
+            if (cluster_is_running(life->cluster, node))
+                visible[count++] = visible[node];
+        shares[site] = count > 0 ? percentile(visible, count, rank) / (double)live : NAN;
+    }
+    free(visible);
+}
+
 /* --- Beginning and ending events --- */
 
 /* Kills nodes at the event's site, starting with the last running one. */
@@ -171,85 +226,104 @@ static void set_cuts(struct life *life)
 
 /* --- Measuring what nodes notice --- */
 
-/* Returns true if this event keeps the observer from receiving news of the member. */
-static bool event_parts(const struct life *life, size_t event, size_t observer, size_t member)
+/* During a partition, measures when the other sites hide the peers of the isolated site. */
+static void note_hidden(struct life *life, size_t event)
 {
     const struct plan_event *it = &life->plan->events[event];
-    size_t from = site_of(&life->sites, member), to = site_of(&life->sites, observer);
-
-    if (it->deed == PLAN_KILL)
-        return life->killed_by[member] == event;
-    return from == it->site && (it->other == SIZE_MAX ? to != it->site : to == it->other);
-}
-
-/* Measures when each node noticed the nodes that this event had killed or cut off from it, and
- * declared them dead or unreachable. Must run before the event ends. */
-static void note_deaths(struct life *life, size_t event)
-{
-    struct cluster *cluster = life->cluster;
-    size_t nodes = cluster_nodes(cluster), count = 0;
-    double *took_s = memory_new(nodes * nodes, sizeof(*took_s));
     struct event_found *found = &life->found->event[event];
-
-    for (size_t k = 0; k < nodes * nodes; k++) {
-        size_t observer = k / nodes, member = k % nodes;
-
-        if (!cluster_is_running(cluster, observer) || !event_parts(life, event, observer, member))
-            continue;
-        enum member_state state = cluster_sees_member(cluster, observer, member);
-        uint64_t since_us = cluster_member_since_us(cluster, observer, member);
-        if ((state == MEMBER_DEAD || state == MEMBER_UNREACHABLE) &&
-            since_us > life->since_us[event])
-            took_s[count++] = (double)(since_us - life->since_us[event]) / 1e6;
-    }
-    found->first_s = count > 0 ? percentile(took_s, count, 0) : NAN;
-    found->median_s = count > 0 ? percentile(took_s, count, 50) : NAN;
-    found->last_s = count > 0 ? percentile(took_s, count, 100) : NAN;
-    free(took_s);
-}
-
-static void witness_name(size_t site, char id[ID_BYTES])
-{
-    snprintf(id, ID_BYTES, "site-%zu", site);
-}
-
-/* During a partition, measures when the other sites hide the peers of the isolated site. */
-static void note_hidden(struct life *life)
-{
+    size_t listing = 0, hiding = 0;
     char id[ID_BYTES];
 
+    if (it->deed != PLAN_CUT || !isnan(found->hidden_s))
+        return;
+    struct node_set observers = side_of(life, it->other, it->site);
+    uint64_t elapsed_us = cluster_now_us(life->cluster) - life->detections[event].began_us;
+    witness_name(it->site, id);
+    for (size_t node = 0; node < cluster_nodes(life->cluster); node++)
+        if (node_set_has(&observers, node) && cluster_is_running(life->cluster, node))
+            ++*(cluster_sees_peer(life->cluster, node, id) ? &listing : &hiding);
+    if (hiding > 0 && isnan(found->first_hidden_s))
+        found->first_hidden_s = (double)elapsed_us / 1e6;
+    if (hiding > 0 && listing == 0)
+        found->hidden_s = (double)elapsed_us / 1e6;
+}
+
+static void measurement_begin(struct life *life, size_t event)
+{
+    const struct plan_event *it = &life->plan->events[event];
+    struct node_set members = {{0}}, observers = side_of(life, SIZE_MAX, SIZE_MAX);
+
+    life->found->event[event].killed = 0;
+    for (size_t node = 0; node < cluster_nodes(life->cluster); node++)
+        if (life->killed_by[node] == event) {
+            node_set_add(&members, node);
+            life->found->event[event].killed++;
+        }
+    if (it->deed == PLAN_CUT) {
+        members = side_of(life, it->site, SIZE_MAX);
+        observers = side_of(life, it->other, it->site);
+    }
+    detection_begin(&life->detections[event], life->cluster, &observers, &members);
+    life->measured |= UINT64_C(1) << event;
+    note_hidden(life, event);
+}
+
+static void measurements_end(struct life *life, uint64_t events)
+{
     for (size_t i = 0; i < life->plan->event_count; i++) {
         struct event_found *found = &life->found->event[i];
-        bool is_visible = false;
+        double shares[SITES_MAX];
 
-        if (!is_on(life->active, i) || life->plan->events[i].deed != PLAN_CUT ||
-            !isnan(found->hidden_s))
+        if (!is_on(events & life->measured, i))
             continue;
-        witness_name(life->plan->events[i].site, id);
-        for (size_t node = 0; node < cluster_nodes(life->cluster) && !is_visible; node++)
-            is_visible = cluster_is_running(life->cluster, node) &&
-                         event_parts(life, i, node, site_begin(life, life->plan->events[i].site)) &&
-                         cluster_sees_peer(life->cluster, node, id);
-        if (!is_visible)
-            found->hidden_s = (double)(cluster_now_us(life->cluster) - life->since_us[i]) / 1e6;
+        note_hidden(life, i);
+        found->simulated_s =
+            (double)(cluster_now_us(life->cluster) - life->detections[i].began_us) / 1e6;
+        found->detection = detection_end(&life->detections[i], life->cluster);
+        measure_shares(life, 0, shares);
+        for (size_t site = 0; site < life->sites.count; site++)
+            found->peers_least = fmin(found->peers_least, shares[site]);
+    }
+    life->measured &= ~events;
+}
+
+/* Runs the cluster for at most a second, and takes the measurements that are due every second. */
+static void life_step(struct life *life, unsigned ms)
+{
+    struct timeline *timeline = life->timeline;
+
+    cluster_run_for(life->cluster, ms);
+    life->elapsed_ms += ms;
+    if (life->elapsed_ms % 1000 >= ms)
+        return;
+    for (size_t i = 0; i < life->plan->event_count; i++)
+        if (is_on(life->measured, i)) {
+            detection_poll(&life->detections[i], life->cluster);
+            note_hidden(life, i);
+        }
+    for (size_t site = 0; site < life->sites.count; site++)
+        witness_renew(life, site);
+    if (timeline != NULL) {
+        assert(timeline->count < timeline->capacity);
+        measure_shares(life, 0, timeline->share[timeline->count++]);
     }
 }
 
-/* Waits until every node sees all others as alive, and all peers that are currently registered.
- * Returns how many seconds that took, or NAN if it takes too long. */
+/* Waits until every node sees all others as alive, and all have the same, complete list of peers.
+ * Returns how many seconds that took, or INFINITY if it takes too long. */
 static double whole_again_s(struct life *life)
 {
-    uint64_t began_us = cluster_now_us(life->cluster);
     size_t seen = 0;
 
-    for (unsigned ms = 0; ms < WHOLE_BOUND_MS; ms += WHOLE_STEP_MS) {
+    for (unsigned ms = 0; ms < PLAN_CONVERGENCE_MAX_S * 1000; ms += WHOLE_STEP_MS) {
         seen = registrations_unseen(&life->registrations, life->cluster, seen);
         if (seen == life->registrations.count &&
-            cluster_holds_everywhere(life->cluster, all_alive()))
-            return (double)(cluster_now_us(life->cluster) - began_us) / 1e6;
-        cluster_run_for(life->cluster, WHOLE_STEP_MS);
+            cluster_holds_everywhere(life->cluster, all_alive()) &&
+            cluster_holds_everywhere(life->cluster, views_equal()))
+            return ms / 1000.0;
+        life_step(life, WHOLE_STEP_MS);
     }
-    return NAN;
+    return INFINITY;
 }
 
 /* Measures recovery after the last partition has ended. */
@@ -264,7 +338,7 @@ static void note_whole(struct life *life, uint64_t ended)
 
             found->whole_s = took_s;
             found->whole_bytes =
-                isnan(took_s) ? NAN : (double)(cluster_stats(life->cluster).bytes_out - bytes);
+                isinf(took_s) ? INFINITY : (double)(cluster_stats(life->cluster).bytes_out - bytes);
         }
 }
 
@@ -275,13 +349,9 @@ static void change_to(struct life *life, uint64_t active)
     uint64_t began = active & ~life->active, ended = life->active & ~active;
     size_t cuts_before = count_deeds(life, life->active, PLAN_CUT);
 
-    for (size_t i = 0; i < life->plan->event_count; i++)
-        if (is_on(ended, i) && life->plan->events[i].deed != PLAN_LOSS)
-            note_deaths(life, i);
+    measurements_end(life, ended);
     life->active = active;
     for (size_t i = 0; i < life->plan->event_count; i++) {
-        if (is_on(began, i))
-            life->since_us[i] = cluster_now_us(life->cluster);
         if (life->plan->events[i].deed != PLAN_KILL)
             continue;
         if (is_on(began, i))
@@ -295,6 +365,9 @@ static void change_to(struct life *life, uint64_t active)
     }
     if (count_deeds(life, began | ended, PLAN_CUT) > 0)
         set_cuts(life);
+    for (size_t i = 0; i < life->plan->event_count; i++)
+        if (is_on(began & ~life->world->before, i))
+            measurement_begin(life, i);
     if (cuts_before > 0 && count_deeds(life, active, PLAN_CUT) == 0)
         note_whole(life, ended);
 }
@@ -318,23 +391,32 @@ static void note_seen(const struct life *life, size_t first, size_t site, double
     free(took_ms);
 }
 
-/* Measures how many nodes and how many peers a site's nodes see (medians). */
-static void note_site(const struct life *life, size_t site, struct part_found *found)
+/* Returns how many nodes a site's nodes see (median). */
+static double nodes_seen(const struct life *life, size_t site)
 {
     size_t first = site_begin(life, site), count = 0;
-    size_t live = registrations_live(&life->registrations, life->cluster) + life->sites.count;
     double *nodes = memory_new(life->sites.end[site] - first, sizeof(*nodes));
-    double *peers = memory_new(life->sites.end[site] - first, sizeof(*peers));
 
     for (size_t i = first; i < life->sites.end[site]; i++)
-        if (cluster_is_running(life->cluster, i)) {
-            nodes[count] = cluster_status(life->cluster, i).members_alive;
-            peers[count++] = (double)cluster_peers_visible(life->cluster, i) / (double)live;
-        }
-    found->site[site].nodes = count > 0 ? percentile(nodes, count, 50) : NAN;
-    found->site[site].peers = count > 0 ? fmin(percentile(peers, count, 50), 1) : NAN;
+        if (cluster_is_running(life->cluster, i))
+            nodes[count++] = cluster_status(life->cluster, i).members_alive;
+    double median = count > 0 ? percentile(nodes, count, 50) : NAN;
     free(nodes);
-    free(peers);
+    return median;
+}
+
+/* Returns true if a running node has given up another one after since_us, and still does. */
+static bool is_live_node_unreachable(const struct cluster *cluster, uint64_t since_us)
+{
+    size_t nodes = cluster_nodes(cluster);
+
+    for (size_t node = 0; node < nodes; node++)
+        for (size_t member = 0; member < nodes; member++)
+            if (detection_is_given_up(cluster_sees_member(cluster, node, member)) &&
+                cluster_is_running(cluster, node) && cluster_is_running(cluster, member) &&
+                cluster_member_since_us(cluster, node, member) > since_us)
+                return true;
+    return false;
 }
 
 static void live_part(struct life *life, const struct day_part *part, struct part_found *found)
@@ -344,35 +426,64 @@ static void live_part(struct life *life, const struct day_part *part, struct par
     double rate = life->plan->registrations_per_min;
     struct sites before = life->sites;
     uint64_t deaths = cluster_false_deaths(cluster);
+    uint64_t began_us = cluster_now_us(cluster);
+    bool is_cut = count_deeds(life, life->active, PLAN_CUT) > 0;
+    double shares[SITES_MAX];
 
-    found->asked = found->taken = 0;
+    found->late = found->unreachable_s = 0;
+    life->registrations.unsent = 0;
     for (uint64_t ms = 0; ms < part->run_s * UINT64_C(1000); ms += STEP_MS) {
         registrations_go_on(&life->registrations, cluster, rate, STEP_MS);
-        cluster_run_for(cluster, STEP_MS);
-        if (ms % 1000 == 0)
-            note_hidden(life);
+        life_step(life, STEP_MS);
+        if (ms % 1000 == 0 && !is_cut)
+            found->unreachable_s +=
+                is_live_node_unreachable(cluster, ms < REJOIN_MS ? began_us : 0);
     }
+    measure_shares(life, 50, shares);
     for (size_t i = 0; i < sites * sites; i++)
         found->bytes_per_s[i / sites][i % sites] =
             (double)(life->sites.path[i / sites][i % sites].bytes -
                      before.path[i / sites][i % sites].bytes) /
             part->run_s;
     for (size_t i = 0; i < sites; i++) {
-        note_site(life, i, found);
+        found->site[i].nodes = nodes_seen(life, i);
+        found->site[i].peers = shares[i];
         note_seen(life, first, i, &found->site[i].seen_ms, &found->site[i].seen_99_ms);
     }
     note_seen(life, first, SIZE_MAX, &found->seen_ms, &found->seen_99_ms);
-    for (size_t i = first; i < life->registrations.count; i++, found->asked++) {
+    found->refused = (double)life->registrations.unsent;
+    for (size_t i = first; i < life->registrations.count; i++) {
         struct answer answer = cluster_answer(cluster, life->registrations.all[i].request);
 
-        found->taken += answer.is_done && answer.result == RESULT_OK;
+        found->refused += answer.is_done && answer.result != RESULT_OK;
+        found->late += isinf(life->registrations.all[i].seen_ms) != 0;
     }
-    found->false_deaths = count_deeds(life, life->active, PLAN_CUT) == 0
-                              ? (double)(cluster_false_deaths(cluster) - deaths)
-                              : NAN;
+    found->false_deaths = is_cut ? NAN : (double)(cluster_false_deaths(cluster) - deaths);
 }
 
 /* --- Running a world --- */
+
+uint32_t plan_world_s(const struct day *day, size_t world)
+{
+    uint32_t total_s = (WARM_UP_MS + AFTERMATH_MS) / 1000;
+
+    for (size_t i = day->worlds[world].first; i < day->worlds[world].end; i++)
+        total_s += day->parts[i].run_s;
+    return total_s;
+}
+
+/* Ends all events, except that nodes which were killed for good stay down. */
+static void life_finish(struct life *life)
+{
+    uint64_t permanent = 0;
+
+    for (size_t i = 0; i < life->plan->event_count; i++)
+        permanent |= (uint64_t)(life->plan->events[i].for_s == 0) << i;
+    measurements_end(life, life->active);
+    change_to(life, life->active & permanent);
+    for (unsigned ms = 0; ms < AFTERMATH_MS; ms += STEP_MS)
+        life_step(life, STEP_MS);
+}
 
 static void life_start(struct life *life, uint64_t seed, struct outcome *out)
 {
@@ -386,7 +497,6 @@ static void life_start(struct life *life, uint64_t seed, struct outcome *out)
         .clock_us = &out->now_us,
         .trace = planned->trace,
     };
-    char id[ID_BYTES];
 
     settings_to_config(planned->settings, &config);
     settings_to_cluster(planned->settings, &options);
@@ -397,10 +507,8 @@ static void life_start(struct life *life, uint64_t seed, struct outcome *out)
     life->killed_by = memory_new(options.nodes, 1);
     memset(life->killed_by, NO_EVENT, options.nodes);
     cluster_boot_known(life->cluster);
-    for (size_t i = 0; i < life->sites.count; i++) {
-        witness_name(i, id);
-        cluster_ask_register(life->cluster, site_begin(life, i), id, PEER_TTL_MAX_S);
-    }
+    for (size_t i = 0; i < life->sites.count; i++)
+        witness_renew(life, i);
     registrations_begin(&life->registrations, life->cluster, planned->plan->registrations_per_min,
                         seed);
 }
@@ -413,16 +521,24 @@ void plan_live(void *context, size_t index, struct outcome *out)
     struct run run = {.seed = planned->seed};
     struct cell cell = {.run = &run, .out = out};
     struct life life = {
-        .planned = planned, .plan = planned->plan, .found = &planned->found[repetition]};
+        .planned = planned,
+        .plan = planned->plan,
+        .world = world,
+        .found = &planned->found[repetition],
+        .timeline = repetition == 0 ? planned->timelines[index] : NULL,
+    };
 
     life_start(&life, cell_seed(&cell, repetition), out);
     change_to(&life, world->before);
-    cluster_run_for(life.cluster, WARM_UP_MS);
+    for (unsigned ms = 0; ms < WARM_UP_MS; ms += STEP_MS) {
+        registrations_go_on(&life.registrations, life.cluster, 0, STEP_MS);
+        cluster_run_for(life.cluster, STEP_MS);
+    }
     for (size_t i = world->first; i < world->end; i++) {
         change_to(&life, planned->day->parts[i].active);
         live_part(&life, &planned->day->parts[i], &life.found->part[i]);
     }
-    change_to(&life, world->before);
+    life_finish(&life);
     cell_end(&cell, life.cluster);
     registrations_free(&life.registrations);
     free(life.killed_by);

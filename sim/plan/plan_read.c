@@ -25,11 +25,6 @@ static const struct plan_unit nodes_units[] = {{"nodes", 1}, {"node", 1}, {"", 1
 static const struct plan_unit ms_units[] = {{"ms", 1}, {NULL, 0}};
 static const struct plan_unit percent_units[] = {{"%", 0.01}, {"percent", 0.01}, {NULL, 0}};
 static const struct plan_unit plain_units[] = {{"", 1}, {NULL, 0}};
-static const struct plan_unit time_units[] = {
-    {"s", 1},        {"sec", 1},     {"second", 1},   {"seconds", 1}, {"m", 60},
-    {"min", 60},     {"minute", 60}, {"minutes", 60}, {"h", 3600},    {"hour", 3600},
-    {"hours", 3600}, {"hrs", 3600},  {NULL, 0},
-};
 
 /* Examples of correct lines, for error messages. */
 #define SITE_FORM  "site Frankfurt 12 nodes zone eu"
@@ -135,7 +130,7 @@ static bool take_period(struct plan_reader *reader, const char *field, uint32_t 
 {
     double seconds = 0;
 
-    if (!words_take_number(&reader->words, time_units, &seconds))
+    if (!words_take_duration(&reader->words, &seconds))
         return plan_refuse(reader, field,
                            "expected a duration such as 30s, 10m or 2h, but found %s",
                            shown_word(reader));

@@ -2,6 +2,8 @@
 /* plan_words.c - splits a line into words, and parses numbers and times */
 #include "sim/plan/plan_words.h"
 
+#include "base/duration.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -130,6 +132,25 @@ bool words_take_number(struct plan_words *words, const struct plan_unit *units, 
         return false;
     words->at += taken;
     *out = value * unit->factor;
+    return true;
+}
+
+bool words_take_duration(struct plan_words *words, double *seconds)
+{
+    static const struct plan_unit units[] = {
+        {"s", 1},        {"sec", 1},     {"second", 1},   {"seconds", 1}, {"m", 60},
+        {"min", 60},     {"minute", 60}, {"minutes", 60}, {"h", 3600},    {"hour", 3600},
+        {"hours", 3600}, {"hrs", 3600},  {NULL, 0},
+    };
+    const char *text = words_next(words);
+    uint64_t whole_s = 0;
+
+    if (words_take_number(words, units, seconds))
+        return true;
+    if (strpbrk(text, "dhms") == NULL || !duration_read_s(span_of_text(text), UINT32_MAX, &whole_s))
+        return false;
+    words_skip(words);
+    *seconds = (double)whole_s;
     return true;
 }
 

@@ -35,6 +35,8 @@ bool words_has_number(const struct plan_words *);
 /* Reads a number with a unit, such as "90 ms" or "90ms". If there is none, or its unit is not in
  * the list, returns false and consumes no input. */
 bool words_take_number(struct plan_words *, const struct plan_unit *, double *out);
+/* Like words_take_number, for a duration such as "10 minutes" or "1h30m". It needs a unit. */
+bool words_take_duration(struct plan_words *, double *seconds);
 /* Reads a time such as "18:30" or "18:30:15" as seconds since midnight. If there is none, returns
  * false and consumes no input. */
 bool words_take_time(struct plan_words *, unsigned *seconds);

@@ -10,7 +10,7 @@
 
 /* How old a registration is when its visibility is measured. If some node does not show the peer by
  * then, the registration took too long. */
-#define SEEN_BOUND_US UINT64_C(10000000)
+#define SEEN_BOUND_US (REGISTRATION_BOUND_S * UINT64_C(1000000))
 /* Peers this close to the end of their lease are not checked, because nodes may end it slightly
  * earlier than the client expects. */
 #define ENDING_US UINT64_C(5000000)
@@ -22,11 +22,17 @@ static void registration_name(size_t index, char id[ID_BYTES])
 }
 
 static void registration_ask(struct registrations *registrations, struct cluster *cluster,
-                             uint32_t ttl_s)
+                             uint32_t stay_s)
 {
     size_t nodes = cluster_nodes(cluster), home = 0;
     char id[ID_BYTES];
 
+    while (home < nodes && !world_is_present(cluster_world(cluster), home))
+        home++;
+    if (home == nodes) {
+        registrations->unsent++;
+        return;
+    }
     do
         home = random_below(&registrations->random, nodes);
     while (!world_is_present(cluster_world(cluster), home));
@@ -35,10 +41,10 @@ static void registration_ask(struct registrations *registrations, struct cluster
     registration_name(registrations->count, id);
     registrations->all[registrations->count++] = (struct registration){
         .asked_us = cluster_now_us(cluster),
-        .request = cluster_ask_register(cluster, home, id, ttl_s),
+        .request = cluster_ask_register(cluster, home, id, REGISTRATION_TTL_S),
         .seen_ms = NAN,
         .home = (uint32_t)home,
-        .ttl_s = ttl_s,
+        .stay_s = stay_s,
     };
 }
 
@@ -49,14 +55,11 @@ void registrations_begin(struct registrations *registrations, struct cluster *cl
 
     *registrations = (struct registrations){.random = random_stream(seed, 'g')};
     for (size_t i = 0; i < count; i++) {
-        uint32_t left_s =
-            (uint32_t)random_below(&registrations->random, REGISTRATION_TTL_S - PEER_TTL_MIN_S);
-
-        registration_ask(registrations, cluster, PEER_TTL_MIN_S + left_s);
+        registration_ask(registrations, cluster, (uint32_t)((i + 1) * REGISTRATION_TTL_S / count));
         if (i % 10 == 9)
             cluster_run_for(cluster, 10);
     }
-    registrations->looked = registrations->count;
+    registrations->looked = registrations->initial = registrations->count;
 }
 
 void registrations_free(struct registrations *registrations)
@@ -78,11 +81,27 @@ static double seen_everywhere_ms(struct cluster *cluster, size_t index, uint64_t
     return last_ms;
 }
 
+static void initial_peers_depart(struct registrations *registrations, struct cluster *cluster)
+{
+    char id[ID_BYTES];
+
+    for (; registrations->departed < registrations->initial; registrations->departed++) {
+        const struct registration *it = &registrations->all[registrations->departed];
+
+        if (it->asked_us + it->stay_s * UINT64_C(1000000) > cluster_now_us(cluster))
+            break;
+        registration_name(registrations->departed, id);
+        if (cluster_is_running(cluster, it->home))
+            cluster_ask_deregister(cluster, it->home, id);
+    }
+}
+
 void registrations_go_on(struct registrations *registrations, struct cluster *cluster,
                          double per_min, double ms)
 {
     uint64_t now_us = cluster_now_us(cluster);
 
+    initial_peers_depart(registrations, cluster);
     for (; registrations->looked < registrations->count; registrations->looked++) {
         struct registration *it = &registrations->all[registrations->looked];
 
@@ -101,7 +120,7 @@ static bool registration_lives(const struct registration *it, const struct clust
     struct answer answer = cluster_answer(cluster, it->request);
 
     return answer.is_done && answer.result == RESULT_OK &&
-           it->asked_us + it->ttl_s * UINT64_C(1000000) > cluster_now_us(cluster) + left_us;
+           it->asked_us + it->stay_s * UINT64_C(1000000) > cluster_now_us(cluster) + left_us;
 }
 
 size_t registrations_unseen(const struct registrations *registrations, struct cluster *cluster,
@@ -109,16 +128,25 @@ size_t registrations_unseen(const struct registrations *registrations, struct cl
 {
     while (from < registrations->count &&
            (!registration_lives(&registrations->all[from], cluster, ENDING_US) ||
+            !cluster_is_running(cluster, registrations->all[from].home) ||
             isfinite(seen_everywhere_ms(cluster, from, 0))))
         from++;
     return from;
 }
 
-size_t registrations_live(const struct registrations *registrations, const struct cluster *cluster)
+size_t registrations_live(const struct registrations *registrations, const struct cluster *cluster,
+                          double *visible)
 {
     size_t live = 0;
+    char id[ID_BYTES];
 
-    for (size_t i = 0; i < registrations->count; i++)
-        live += registration_lives(&registrations->all[i], cluster, 0);
+    for (size_t i = 0; i < registrations->count; i++) {
+        if (!registration_lives(&registrations->all[i], cluster, 0))
+            continue;
+        live++;
+        registration_name(i, id);
+        for (size_t node = 0; node < cluster_nodes(cluster); node++)
+            visible[node] += cluster_sees_peer(cluster, node, id);
+    }
     return live;
 }

@@ -7,7 +7,7 @@
 
 #include "sim/cluster/cluster.h"
 
-enum { REGISTRATION_TTL_S = 300 };
+enum { REGISTRATION_TTL_S = 300, REGISTRATION_BOUND_S = 10 };
 
 struct registrations {
     struct registration {
@@ -15,21 +15,25 @@ struct registrations {
         /* Time until the peer was visible everywhere: INFINITY if it took too long, NAN if not
          * measured yet. */
         double seen_ms;
-        uint32_t home, ttl_s;
+        uint32_t home, stay_s;
     } * all;
     size_t count, capacity, looked;
-    double due; /* fraction of a registration that is carried over to the next step */
+    size_t initial, departed; /* peers of registrations_begin, and how many of them have left */
+    size_t unsent;            /* registrations that found no running node */
+    double due;               /* fraction of a registration that is carried over to the next step */
     struct random random;
 };
 
-/* Registers as many peers as would exist if registrations had been arriving for a long time. */
+/* Registers as many peers as would exist if registrations had been arriving for a long time.
+ * They deregister one by one, because shorter TTLs would also shorten their grace periods. */
 void registrations_begin(struct registrations *, struct cluster *, double per_min, uint64_t seed);
 void registrations_free(struct registrations *);
 /* Sends the registrations for the next `ms` milliseconds now, and measures those whose time limit
  * has passed. */
 void registrations_go_on(struct registrations *, struct cluster *, double per_min, double ms);
-/* Returns the index of the first registration, starting at `from`, that is still valid but not
- * visible everywhere, or `count` if all are visible. */
+/* Returns the index of the first registration, starting at `from`, that is still valid and has a
+ * running home node, but is not visible everywhere. Returns `count` if there is none. */
 size_t registrations_unseen(const struct registrations *, struct cluster *, size_t from);
-/* Returns the number of peers whose lease has not ended. */
-size_t registrations_live(const struct registrations *, const struct cluster *);
+/* Returns the number of valid registrations, and adds to visible[node] how many of them each node
+ * lists. Expired peers that a node still lists do not count, since they would mask missing ones. */
+size_t registrations_live(const struct registrations *, const struct cluster *, double *visible);

@@ -3,6 +3,7 @@
 #include "sim/plan/story.h"
 
 #include "sim/base/memory.h"
+#include "sim/plan/registrations.h"
 #include "version.h"
 
 #include <inttypes.h>
@@ -37,7 +38,7 @@ static struct phrase say_time(double seconds)
     else if (seconds < 100)
         snprintf(phrase.text, sizeof(phrase.text), "%.1f s", seconds);
     else if (seconds < 7200)
-        snprintf(phrase.text, sizeof(phrase.text), "%.4g min", seconds / 60);
+        snprintf(phrase.text, sizeof(phrase.text), "%.3g min", seconds / 60);
     else
         snprintf(phrase.text, sizeof(phrase.text), "%.3g hours", seconds / 3600);
     return phrase;
@@ -179,91 +180,203 @@ static void tell_traffic(const struct story *story, struct report *report)
             say_bytes(inside).text, say_bytes(between).text);
     else
         report_note(report, "Over the course of the day, nodes send %s.", say_bytes(inside).text);
+    for (size_t i = 0; i < plan->event_count; i++)
+        if (plan->events[i].for_s == 0) {
+            report_note(report, "  Between events, this counts the failed nodes as running.");
+            break;
+        }
 }
 
 /* --- Sentences --- */
 
-static const struct part_found *part_of_event(const struct story *story, size_t event)
+/* The measurements of several parts of the day: the worst latencies, and the sums of the counts. */
+struct period {
+    double seen_ms, seen_99_ms, late, refused, false_deaths, unreachable_s;
+    double uncut_s; /* simulated time without a partition, in which false_deaths were counted */
+    bool omits_cut;
+};
+
+static void period_add(struct period *period, const struct story *story, size_t part)
 {
-    for (size_t i = 1; i < story->day->part_count; i++)
-        if (story->day->parts[i].at_s == story->plan->events[event].at_s)
-            return &story->means->part[i];
-    return &story->means->part[0];
+    const struct part_found *found = &story->means->part[part];
+
+    period->seen_ms = fmax(period->seen_ms, found->seen_ms);
+    period->seen_99_ms = fmax(period->seen_99_ms, found->seen_99_ms);
+    period->late += found->late;
+    period->refused += found->refused;
+    if (isnan(found->false_deaths))
+        return;
+    period->false_deaths += found->false_deaths;
+    period->unreachable_s += found->unreachable_s;
+    period->uncut_s += story->day->parts[part].run_s;
 }
 
-static void tell_seen(struct report *report, const char *when, const struct part_found *found)
+/* Sums up the parts in which the event is active, in the world in which it begins. The effects of
+ * a partition are reported with the partition, and not with the events that it overlaps. */
+static struct period period_of_event(const struct story *story, size_t event)
 {
-    if (isfinite(found->seen_99_ms))
+    const struct day *day = story->day;
+    struct period period = {.seen_ms = NAN, .seen_99_ms = NAN};
+
+    for (const struct day_world *it = day->worlds; it < day->worlds + day->world_count; it++)
+        for (size_t part = it->first; part < it->end; part++) {
+            if (((day->parts[part].active & ~it->before) >> event & 1) == 0)
+                continue;
+            if (story->plan->events[event].deed != PLAN_CUT &&
+                isnan(story->means->part[part].false_deaths))
+                period.omits_cut = true;
+            else
+                period_add(&period, story, part);
+        }
+    return period;
+}
+
+static void tell_seen(struct report *report, const char *when, const struct period *period)
+{
+    if (isfinite(period->seen_99_ms))
         report_note(report, "%s, a registration reaches all nodes in %s (p99: %s).", when,
-                    say_time(found->seen_ms / 1000).text, say_time(found->seen_99_ms / 1000).text);
-    else if (found->asked > 0 && !isnan(found->seen_99_ms))
-        report_note(report, "%s, some registrations do not reach all nodes within 10 s.", when);
+                    say_time(period->seen_ms / 1000).text,
+                    say_time(period->seen_99_ms / 1000).text);
 }
 
-static void tell_false_deaths(struct report *report, const struct part_found *found)
+/* Reports the bad results that any period can have, whatever its events are. */
+static void tell_problems(struct report *report, const char *when, const struct period *period)
 {
-    if (found->false_deaths > 0)
-        report_note(report, "  Live nodes are falsely declared dead %.3g times.",
-                    found->false_deaths);
-    else if (!isnan(found->false_deaths))
-        report_note(report, "  No live node is declared dead.");
+    if (period->late > 0)
+        report_note(report, "%s, some registrations do not reach all nodes within %d s.", when,
+                    REGISTRATION_BOUND_S);
+    if (period->refused > 0)
+        report_note(report, "%s, some registrations fail.", when);
+    if (period->false_deaths > 0)
+        report_note(report, "  Live nodes are falsely declared dead %g times in %s.",
+                    ceil(period->false_deaths * 10) / 10, say_time(period->uncut_s).text);
+    if (period->unreachable_s > 0)
+        report_note(report, "  Some live nodes count as dead or unreachable for %s out of %s.",
+                    say_time(period->unreachable_s).text, say_time(period->uncut_s).text);
 }
 
-static void tell_cut(const struct story *story, size_t index, struct report *report)
+static void tell_cut_nodes(struct report *report, const char *site,
+                           const struct detection_summary *found)
 {
-    const struct plan *plan = story->plan;
-    const struct plan_event *event = &plan->events[index];
-    const struct event_found *found = &story->means->event[index];
-    const char *site = plan->sites[event->site].name;
-    const char *others =
-        event->other == SIZE_MAX ? "the other sites" : plan->sites[event->other].name;
+    const char *verdict = found->unreachable == 0 ? "declared dead"
+                          : found->dead == 0      ? "marked unreachable"
+                                                  : "declared dead or unreachable";
 
-    report_note(report, "%s: %s is cut off from %s for %s.", say_clock(event->at_s).text, site,
-                others, say_time(event->for_s).text);
-    if (isnan(found->first_s))
+    if (isnan(found->first_s) && found->undetected == 0)
+        report_note(report, "  No running node was still in contact with %s.", site);
+    else if (isnan(found->first_s))
         report_note(report, "  No node in %s is declared dead.", site);
+    else if (found->undetected > 0)
+        report_note(report, "  Its first node is %s after %s, but not all of them by all nodes.",
+                    verdict, say_time(found->first_s).text);
     else
-        report_note(report, "  Its first node is declared dead after %s and its last after %s.",
+        report_note(report, "  Its first node is %s after %s and its last after %s.", verdict,
                     say_time(found->first_s).text, say_time(found->last_s).text);
-    if (isnan(found->hidden_s))
-        report_note(report, "  The peers in %s stay visible throughout.", site);
-    else
+}
+
+static void tell_cut_peers(struct report *report, const char *site, const struct event_found *found)
+{
+    if (found->hidden_s == 0)
+        report_note(report, "  The peers in %s are already hidden.", site);
+    else if (!isnan(found->hidden_s))
         report_note(report, "  The peers in %s stay visible for %s, and are then hidden.", site,
                     say_time(found->hidden_s).text);
-    if (!isnan(found->whole_s))
+    else if (!isnan(found->first_hidden_s))
+        report_note(report, "  The peers in %s are hidden on some nodes after %s.", site,
+                    say_time(found->first_hidden_s).text);
+    else
+        report_note(report, "  The peers in %s stay visible throughout.", site);
+    if (!isnan(found->peers_least))
+        report_note(report, "  By the end, the worst node lists %.0f%% of all peers.",
+                    floor(100 * found->peers_least));
+}
+
+static void tell_convergence(struct report *report, const struct event_found *found)
+{
+    if (isnan(found->whole_s))
+        report_note(report, "  When it ends, another partition is in effect.");
+    else if (isinf(found->whole_s))
+        report_note(report,
+                    "  After the partition heals, the registry fails to converge within %s.",
+                    say_time(PLAN_CONVERGENCE_MAX_S).text);
+    else
         report_note(
             report,
             "  After the partition heals, the registry converges in %s, using %s of traffic.",
             say_time(found->whole_s).text, say_bytes(found->whole_bytes).text);
 }
 
+static void tell_cut(const struct story *story, size_t index, struct report *report)
+{
+    const struct plan *plan = story->plan;
+    const struct plan_event *event = &plan->events[index];
+    const char *site = plan->sites[event->site].name;
+    const char *others =
+        event->other == SIZE_MAX ? "the other sites" : plan->sites[event->other].name;
+
+    report_note(report, "%s: %s %s %s for %s.", say_clock(event->at_s).text, site,
+                event->is_one_way ? "cannot send to" : "is cut off from", others,
+                say_time(event->for_s).text);
+    tell_cut_nodes(report, site, &story->means->event[index].detection);
+    tell_cut_peers(report, site, &story->means->event[index]);
+}
+
 static void tell_kill(const struct story *story, size_t index, struct report *report)
 {
     const struct plan_event *event = &story->plan->events[index];
     const struct event_found *found = &story->means->event[index];
+    const struct detection_summary *detection = &found->detection;
 
-    report_note(report, "%s: %zu %s in %s fail%s.", say_clock(event->at_s).text, event->nodes,
-                story->who[event->nodes > 1], story->plan->sites[event->site].name,
-                event->nodes == 1 ? "s" : "");
-    if (isnan(found->first_s))
-        report_note(report, "  No node detects the failure in that time.");
+    report_note(report, "%s: %.0f %s in %s fail%s.", say_clock(event->at_s).text, found->killed,
+                story->who[found->killed != 1], story->plan->sites[event->site].name,
+                found->killed == 1 ? "s" : "");
+    if (isnan(detection->first_s))
+        report_note(report, "  No node detects the failure within %s.",
+                    say_time(found->simulated_s).text);
+    else if (detection->undetected > 0)
+        report_note(report, "  The first node detects this after %s, but some do not within %s.",
+                    say_time(detection->first_s).text, say_time(found->simulated_s).text);
     else
         report_note(report,
                     "  The first node detects this after %s, half of the nodes after %s, and the "
                     "last after %s.",
-                    say_time(found->first_s).text, say_time(found->median_s).text,
-                    say_time(found->last_s).text);
+                    say_time(detection->first_s).text, say_time(detection->median_s).text,
+                    say_time(detection->last_s).text);
 }
 
-static void tell_loss(const struct story *story, size_t index, struct report *report)
+static void tell_loss(const struct story *story, const struct plan_event *event,
+                      const struct period *period, struct report *report)
 {
-    const struct plan_event *event = &story->plan->events[index];
-    const struct part_found *found = part_of_event(story, index);
-
     report_note(report, "%s: %s for %s.", say_clock(event->at_s).text,
                 say_planned(story->plan, event).text, say_time(event->for_s).text);
-    tell_seen(report, "  During this time", found);
-    tell_false_deaths(report, found);
+    tell_seen(report, period->omits_cut ? "  Outside partitions" : "  During this time", period);
+    if (period->uncut_s > 0 && period->false_deaths == 0 && period->unreachable_s == 0)
+        report_note(report, "  No live node is declared dead%s.",
+                    period->omits_cut ? " outside partitions" : "");
+}
+
+static void tell_event(const struct story *story, size_t index, struct report *report)
+{
+    const struct plan_event *event = &story->plan->events[index];
+    const struct event_found *found = &story->means->event[index];
+    struct period period = period_of_event(story, index);
+
+    if (isnan(found->simulated_s)) {
+        report_note(report, "%s: %s was not measured, because the simulation crashed.",
+                    say_clock(event->at_s).text, say_planned(story->plan, event).text);
+        return;
+    }
+    switch (event->deed) {
+    case PLAN_CUT: tell_cut(story, index, report); break;
+    case PLAN_KILL: tell_kill(story, index, report); break;
+    case PLAN_LOSS: tell_loss(story, event, &period, report); break;
+    }
+    tell_problems(report, "  During this time", &period);
+    if (event->deed == PLAN_CUT)
+        tell_convergence(report, found);
+    if (found->simulated_s < event->for_s)
+        report_note(report, "  Only %s of the %s were simulated.",
+                    say_time(found->simulated_s).text, say_time(event->for_s).text);
 }
 
 static void tell_figures(const struct story *story, struct report *report)
@@ -281,9 +394,9 @@ static void tell_figures(const struct story *story, struct report *report)
 
         sheet_text(sheet, say_clock(story->plan->events[i].at_s).text);
         sheet_text(sheet, say_planned(story->plan, &story->plan->events[i]).text);
-        sheet_figure(sheet, mean->first_s, half->first_s);
-        sheet_figure(sheet, mean->median_s, half->median_s);
-        sheet_figure(sheet, mean->last_s, half->last_s);
+        sheet_figure(sheet, mean->detection.first_s, half->detection.first_s);
+        sheet_figure(sheet, mean->detection.median_s, half->detection.median_s);
+        sheet_figure(sheet, mean->detection.last_s, half->detection.last_s);
         sheet_figure(sheet, mean->hidden_s, half->hidden_s);
         sheet_figure(sheet, mean->whole_s, half->whole_s);
         sheet_figure(sheet, mean->whole_bytes, half->whole_bytes);
@@ -294,13 +407,34 @@ static void tell_figures(const struct story *story, struct report *report)
 
 static void tell_events(const struct story *story, struct report *report)
 {
-    tell_seen(report, "Normally", &story->means->part[0]);
+    struct period quiet = {.seen_ms = NAN, .seen_99_ms = NAN};
+
+    period_add(&quiet, story, 0);
+    tell_seen(report, "Normally", &quiet);
+    tell_problems(report, "Normally", &quiet);
     for (size_t i = 0; i < story->plan->event_count; i++)
-        switch (story->plan->events[i].deed) {
-        case PLAN_CUT: tell_cut(story, i, report); break;
-        case PLAN_KILL: tell_kill(story, i, report); break;
-        case PLAN_LOSS: tell_loss(story, i, report); break;
-        }
+        tell_event(story, i, report);
+}
+
+/* --- Plots --- */
+
+static void plot_world(const struct story *story, const struct day_world *world,
+                       const struct timeline *timeline, struct report *report)
+{
+    struct day_part all = {.at_s = story->day->parts[world->first].at_s};
+    char x_label[2 * WORDS_BYTES];
+
+    for (size_t i = world->first; i < world->end; i++)
+        all.active |= story->day->parts[i].active & ~world->before;
+    snprintf(x_label, sizeof(x_label), "simulated minutes since %s (long periods are shortened)%s",
+             say_clock(all.at_s).text, story->repetitions > 1 ? ", in the first repetition" : "");
+    struct plot *plot =
+        report_plot(report, all.active != 0 ? say_part(story->plan, &all).text : "no events",
+                    x_label, "% of all peers, at the site's worst node");
+    for (size_t site = 0; site < story->plan->site_count; site++)
+        for (size_t i = 0; i < timeline->count; i++)
+            plot_point(plot, story->plan->sites[site].name, (double)(i + 1) / 60,
+                       100 * timeline->share[i][site]);
 }
 
 void story_tell(const struct planned *planned, struct report *machines, struct report *people)
@@ -328,5 +462,8 @@ void story_tell(const struct planned *planned, struct report *machines, struct r
     tell_events(&story, people);
     tell_traffic(&story, machines);
     tell_traffic(&story, people);
+    for (size_t i = 0; i < story.day->world_count; i++)
+        if (planned->timelines[i] != NULL)
+            plot_world(&story, &story.day->worlds[i], planned->timelines[i], machines);
     free(found);
 }

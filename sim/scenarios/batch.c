@@ -23,6 +23,7 @@ void batch_begin(struct batch *batch)
     for (size_t i = 0; i < batch->outcome_count; i++)
         batch->outcomes[i].value = value + i * batch->values;
     progress_begin(&batch->progress, batch->name);
+    batch->progress.estimate_s = batch->estimate_s;
 }
 
 void batch_free(struct batch *batch)
@@ -80,7 +81,7 @@ static void show(struct batch *batch)
             worlds += part < 0.99 ? part : 0.99;
         }
     progress_show(&batch->progress, batch->ended, batch->count, virtual_s,
-                  worlds / (double)batch->count);
+                  batch->total_s > 0 ? virtual_s / batch->total_s : worlds / (double)batch->count);
 }
 
 const struct outcome *batch_next(struct batch *batch)

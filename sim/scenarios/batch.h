@@ -19,6 +19,8 @@ struct batch {
     size_t count;      /* number of worlds */
     size_t values;     /* number of measured values in each outcome */
     double expected_s; /* virtual duration of a world, to estimate the remaining time; or 0 */
+    double total_s;    /* instead, for worlds of different lengths: the sum of their durations */
+    double estimate_s; /* real time that the batch is expected to take, or 0 */
     /* Runs world number `world` (0 to count - 1) and fills its outcome; runs in a child process. */
     void (*live)(void *context, size_t world, struct outcome *);
     void *context;

@@ -13,7 +13,7 @@ $(BUILD)/sim.html: $(filter-out %.c %.h %.mk,$(wildcard sim/web/*)) $(wildcard c
 
 PAGE      := $(BUILD)/page
 PAGE_C    := $(patsubst %,crypto/%.c,hash hex key seal sign sign_frame) \
-    $(patsubst %,base/%.c,buffer cells digits mem prng refs table text timers utf8) \
+    $(patsubst %,base/%.c,buffer cells digits duration input mem prng refs table text timers utf8) \
     $(filter-out gossip/known/%,$(wildcard gossip/*.c gossip/*/*.c)) \
     $(wildcard $(patsubst %,sim/%/*.c,checks cluster host later web world)) \
     $(filter-out $(patsubst %,sim/base/%.c,output pool progress),$(wildcard sim/base/*.c))

@@ -42,11 +42,18 @@ class SlowNetwork(threading.Thread):
         addresses = ["--bind", "%s:%d" % bound, "--advertise", "%s:%d" % front.getsockname()]
         return self.cluster.add(name, [*addresses, *options], seeds)
 
+    def passes(self, packet: bytes, is_within_site: bool) -> bool:
+        """Subclasses override this to count or drop packets."""
+        return True
+
     def receive(self, front: socket.socket, target: Address) -> None:
         packet, source = front.recvfrom(65536)
         if source not in self.fronts:
             return
-        if self.sites[source] == self.sites[target]:
+        is_within_site = self.sites[source] == self.sites[target]
+        if not self.passes(packet, is_within_site):
+            return
+        if is_within_site:
             self.fronts[source].sendto(packet, target)
         else:
             self.delayed.append((time.monotonic() + self.one_way_s, self.fronts[source], packet,
