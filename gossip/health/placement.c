@@ -35,6 +35,21 @@ struct socket_choice {
     struct addr best; /* or ADDR_NONE */
 };
 
+/* Many networks have IPv6 without a default route. Other nodes can then reach an address on the
+ * interface over which they reach this node. */
+static bool wildcard_address(const struct machine *machine, uint8_t family, struct addr *addr)
+{
+    if (machine->default_address(family, addr) && addr_is_routable(addr))
+        return true;
+    if (family != ADDR_IPV6 || machine->interface_ipv6 == NULL)
+        return false;
+    for (size_t i = 0; i < machine->advertised_count; i++)
+        if (!addr_is_loopback(&machine->advertised[i]) &&
+            machine->interface_ipv6(&machine->advertised[i], addr) && machine_has(machine, addr))
+            return true;
+    return false;
+}
+
 /* Returns an address at which clients reach a socket. Java binds IPv4 addresses in IPv6 form. */
 static struct addr socket_address(const struct machine *machine, struct addr bound)
 {
@@ -45,7 +60,7 @@ static struct addr socket_address(const struct machine *machine, struct addr bou
     struct addr addr = {.family = bound.family};
     if (!addr_is_same_host(&bound, &addr))
         return bound;
-    if (!machine->default_address(bound.family, &addr) || !addr_is_routable(&addr))
+    if (!wildcard_address(machine, bound.family, &addr))
         addr = addr_loopback(bound.family, 0);
     addr.port = bound.port;
     return addr;

@@ -26,6 +26,8 @@ struct machine {
                         void *visit_context);
     /* Finds the source address of the default route. Needed only for sockets on a wildcard. */
     bool (*default_address)(uint8_t family, struct addr *);
+    /* Finds a routable IPv6 address on the interface that has `own`. May be NULL. */
+    bool (*interface_ipv6)(const struct addr *own, struct addr *);
     /* Returns true if the address leads to no other machine, like a container bridge's. May be
      * NULL. */
     bool (*is_internal)(const struct addr *);

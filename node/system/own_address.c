@@ -94,6 +94,23 @@ size_t own_address_list(const char *interface, uint8_t family, struct addr *out,
     return count;
 }
 
+bool own_address_interface_ipv6(const struct addr *own, struct addr *out)
+{
+    struct ifaddrs *all;
+    bool is_found = false;
+
+    if (getifaddrs(&all) != 0)
+        return false;
+    for (const struct ifaddrs *at = all; at != NULL && !is_found; at = at->ifa_next) {
+        struct addr addr = at->ifa_addr != NULL ? net_from_system(at->ifa_addr) : (struct addr){0};
+
+        is_found = interface_is_connected(at) && addr_is_same_host(&addr, own) &&
+                   own_address_list(at->ifa_name, ADDR_IPV6, out, 1) == 1;
+    }
+    freeifaddrs(all);
+    return is_found;
+}
+
 bool own_address_beside(const struct addr *other, struct addr *out)
 {
     struct ifaddrs *all;

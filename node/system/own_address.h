@@ -21,6 +21,8 @@ bool own_address_default(uint8_t family, struct addr *out);
 /* Writes up to `max` addresses of the family, and returns how many it wrote. Skips IPv6 link-local
  * addresses. With `interface` NULL, takes all interfaces that are connected, except loopback. */
 size_t own_address_list(const char *interface, uint8_t family, struct addr *out, size_t max);
+/* Finds a routable IPv6 address on the interface that has `own`. Returns false if there is none. */
+bool own_address_interface_ipv6(const struct addr *own, struct addr *out);
 /* Finds an address of this machine whose subnet contains `other`. Returns false if there is none.
  */
 bool own_address_beside(const struct addr *other, struct addr *out);

@@ -280,6 +280,13 @@ static bool machine_default_address(uint8_t family, struct addr *addr)
     return own_ip_default(family == ADDR_IPV6, ip) && address_parse(ip, addr);
 }
 
+static bool machine_interface_ipv6(const struct addr *own, struct addr *addr)
+{
+    char own_ip[INET6_ADDRSTRLEN], ip[INET6_ADDRSTRLEN];
+
+    return own_ip_interface_v6(address_format(own, own_ip), ip) && address_parse(ip, addr);
+}
+
 /* Runs the check, because a port that the firewall forwards to a container has no socket. */
 static bool machine_listens_at(void *context, bool is_udp, const struct addr *addr)
 {
@@ -338,6 +345,7 @@ static bool check_passes_elsewhere(struct run_peer *peer, const char *host)
                                     .listens_at = machine_listens_at,
                                     .each_socket = machine_each_socket,
                                     .default_address = machine_default_address,
+                                    .interface_ipv6 = machine_interface_ipv6,
                                     .has = machine_has};
     char ip[INET6_ADDRSTRLEN], reason[REASON_SIZE];
 

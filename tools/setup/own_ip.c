@@ -52,23 +52,44 @@ bool own_ip_is_wildcard(const char *ip)
     return strcmp(ip, "0.0.0.0") == 0 || strcmp(ip, "::") == 0;
 }
 
-/* Returns true if an interface has the address `wanted`. If that is NULL, looks for any address of
- * the family that other machines can use. A link-local one ends in %INTERFACE, and never counts. */
+/* Returns true if the entry has the address `wanted`. If that is NULL, accepts any address of the
+ * family that other machines can use. A link-local one ends in %INTERFACE, and never counts. */
+static bool own_ip_matches(const struct ifaddrs *at, int family, const char *wanted,
+                           char ip[INET6_ADDRSTRLEN])
+{
+    socklen_t len = family == AF_INET ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6);
+    if (at->ifa_addr == NULL || at->ifa_addr->sa_family != family ||
+        getnameinfo(at->ifa_addr, len, ip, INET6_ADDRSTRLEN, NULL, 0, NI_NUMERICHOST) != 0)
+        return false;
+    return wanted != NULL ? strcmp(ip, wanted) == 0
+                          : !own_ip_is_loopback(ip) && strchr(ip, '%') == NULL;
+}
+
 static bool own_ip_find(int family, const char *wanted)
 {
     struct ifaddrs *all;
-    char ip[NI_MAXHOST];
+    char ip[INET6_ADDRSTRLEN];
     bool is_found = false;
-    socklen_t len = family == AF_INET ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6);
     if (getifaddrs(&all) != 0)
         return false;
-    for (const struct ifaddrs *at = all; at != NULL && !is_found; at = at->ifa_next) {
-        if (at->ifa_addr == NULL || at->ifa_addr->sa_family != family ||
-            getnameinfo(at->ifa_addr, len, ip, sizeof ip, NULL, 0, NI_NUMERICHOST) != 0)
-            continue;
-        is_found = wanted != NULL ? strcmp(ip, wanted) == 0
-                                  : !own_ip_is_loopback(ip) && strchr(ip, '%') == NULL;
-    }
+    for (const struct ifaddrs *at = all; at != NULL && !is_found; at = at->ifa_next)
+        is_found = own_ip_matches(at, family, wanted, ip);
+    freeifaddrs(all);
+    return is_found;
+}
+
+bool own_ip_interface_v6(const char *ip, char out[INET6_ADDRSTRLEN])
+{
+    struct ifaddrs *all;
+    bool is_found = false;
+    if (getifaddrs(&all) != 0)
+        return false;
+    const struct ifaddrs *own = all;
+    while (own != NULL && !own_ip_matches(own, own_ip_is_v6(ip) ? AF_INET6 : AF_INET, ip, out))
+        own = own->ifa_next;
+    for (const struct ifaddrs *at = all; own != NULL && at != NULL && !is_found; at = at->ifa_next)
+        is_found =
+            strcmp(at->ifa_name, own->ifa_name) == 0 && own_ip_matches(at, AF_INET6, NULL, out);
     freeifaddrs(all);
     return is_found;
 }

@@ -20,6 +20,8 @@ bool own_ip_is_wildcard(const char *ip);
 bool own_ip_exists(const char *ip);
 /* Finds the address of the default route for IPv6 or IPv4. Returns false if there is none. */
 bool own_ip_default(bool is_v6, char out[INET6_ADDRSTRLEN]);
+/* Finds a routable IPv6 address on the interface that has `ip`. Returns false if there is none. */
+bool own_ip_interface_v6(const char *ip, char out[INET6_ADDRSTRLEN]);
 /* Returns true if this machine has the address `ip`, and `other` is in its subnet. */
 bool own_ip_is_beside(const char *ip, const char *other);
 

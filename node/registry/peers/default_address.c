@@ -50,6 +50,7 @@ static struct machine this_machine(const struct api *api)
                             .listens_at = machine_listens_at,
                             .each_socket = machine_each_socket,
                             .default_address = own_address_default,
+                            .interface_ipv6 = own_address_interface_ipv6,
                             .is_internal = own_address_is_internal,
                             .has = net_is_own};
 }

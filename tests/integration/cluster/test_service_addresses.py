@@ -16,6 +16,7 @@ from aurora_p2p import AuroraP2PClient, Identity
 from harness import BUILD, Cluster, aurora, ended, free_port, run, secret_file, wait_until
 from own_network import own_network  # noqa: F401  (fixture)
 from releases import RELEASES, program
+from running import Running
 
 pytestmark = pytest.mark.extended("needs root")
 
@@ -84,6 +85,25 @@ def test_address_depends_on_where_the_service_listens(nodes):
                    "the address on the other machine")  # fmt: skip
     with service("127.0.0.1") as port, service("0.0.0.0", socket.SOCK_DGRAM, port=port):
         assert register(here, port) == ("127.0.0.1", True)
+
+
+def test_ipv6_only_server_is_listed_on_the_nodes_interface(nodes):
+    here, _ = nodes
+    for line in ["link add side type veth peer name end", "link set side up", "link set end up",
+                 "address add fd01::2/64 dev side nodad"]:  # fmt: skip
+        run("ip", *line.split())
+    code = ("import signal, socket; s = socket.create_server(('::', %d), family=socket.AF_INET6); "
+            "signal.pause()")  # fmt: skip
+    for wanted in ("::1", "fd00::2"):
+        if wanted != "::1":
+            run(*f"ip address add {wanted}/64 dev lan nodad".split())
+        with socket.create_server(("::", 0), family=socket.AF_INET6) as server:
+            assert register(here, server.getsockname()[1])[0] == wanted
+        port = free_port()
+        with Running([here], "run", f"--id=r{port}", f"--port={port}", "--check=tcp",
+                     "--drain-delay=0s", sys.executable, "-c", code % port) as running:  # fmt: skip
+            running.wait_line("is registered", of="err")
+            assert here.get(f"/v1/peers/r{port}").json()["address"] == wanted
 
 
 def test_explicit_and_remote_addresses_are_kept(nodes):
