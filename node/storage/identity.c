@@ -59,7 +59,8 @@ static bool identity_read(int dir, uint8_t seed[KEY_SEED_BYTES], char error[ERRO
     }
     bool is_good = len >= 0 && identity_parse(line, (size_t)len, seed);
     if (len < 0)
-        snprintf(error, ERROR_MAX_BYTES, "cannot read the file `identity`: %s", strerror(errno));
+        snprintf(error, ERROR_MAX_BYTES, "cannot read the file `identity`: %s",
+                 file_error_text(errno, (char[FILE_ERROR_BYTES]){0}));
     else if (!is_good)
         snprintf(
             error, ERROR_MAX_BYTES,

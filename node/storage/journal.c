@@ -252,7 +252,8 @@ static bool save(struct journal *journal, struct span queued, struct buffer *kep
     counter_add(store_errors, 1);
     if (log_limit_pass(&journal->failures, steady_ms(), &repeated))
         log_say(LOG_LEVEL_WARNING, "journal.not_saved", "cannot write this file; trying again",
-                log_text("file", journal->type->name), log_text("error", strerror(error)));
+                log_text("file", journal->type->name),
+                log_text("error", file_error_text(error, (char[FILE_ERROR_BYTES]){0})));
     return false;
 }
 
@@ -387,7 +388,8 @@ static void report_log(const char *name, const struct journal_report *report)
     if (report->error != 0)
         log_say(LOG_LEVEL_ERROR, "journal.not_read",
                 "cannot read this file; the node is starting without its contents",
-                log_text("file", name), log_text("error", strerror(report->error)));
+                log_text("file", name),
+                log_text("error", file_error_text(report->error, (char[FILE_ERROR_BYTES]){0})));
     if (report->skipped_count > 0)
         log_say(LOG_LEVEL_WARNING, "journal.damaged",
                 "skipped parts of this file that are incomplete, damaged or unknown",

@@ -100,7 +100,7 @@ static bool open_contents(struct store *store, uint64_t wall_ms, char *error)
     int failure = input_load(store->directory.fd, store->mirror, &store->unread);
     if (failure != 0)
         snprintf(error, ERROR_MAX_BYTES, "--data: cannot read the file `snapshot`: %s",
-                 strerror(failure));
+                 file_error_text(failure, (char[FILE_ERROR_BYTES]){0}));
     mirror_find_expired(store->mirror, wall_ms);
     return failure == 0;
 }

@@ -165,6 +165,11 @@ static ssize_t read_all(int fd, void *out, size_t capacity)
 
 const char *file_error_text(int error, char room[FILE_ERROR_BYTES])
 {
+    if (error == ELOOP && geteuid() == 0)
+        return "Too many levels of symbolic links, or an unsafe link. In another user's data "
+               "directory, root follows a link only to that user's file, or if root owns the link "
+               "and the target's name contains the link's. Replace the link with a copy, or give "
+               "its target to that user";
     if (error != EACCES)
         return strerror(error);
     (void)snprintf(room, FILE_ERROR_BYTES, "%s for user %lu", strerror(error),

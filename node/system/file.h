@@ -13,7 +13,7 @@
 #define FILE_ERROR_BYTES 64
 
 /* Like strerror, but "Permission denied" also names the user. In a container, that is not the user
- * who started it. Returns `room` or a constant string. */
+ * who started it. ELOOP explains the rule of file_open. Returns `room` or a constant string. */
 const char *file_error_text(int error, char room[FILE_ERROR_BYTES]);
 
 /* `dir` is always the file descriptor of a directory. On failure, these functions set errno. */

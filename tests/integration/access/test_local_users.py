@@ -13,7 +13,7 @@ import tempfile
 
 import pytest
 
-from harness import AURORA, Node, aurora, environment, free_port, run, secret_file, wait_until
+from harness import AURORA, NODE, Node, aurora, environment, free_port, run, secret_file, wait_until
 from model_server import Handler, running
 from own_network import own_network  # noqa: F401  (a fixture)
 from running import Running
@@ -191,3 +191,17 @@ def test_a_password_in_a_url_appears_in_no_log_or_response(node):
         worker.stop()
     assert " 502 " in response and address in response
     assert SECRET not in response + "".join(worker.err) + node.log()
+
+
+@needs_root
+@pytest.mark.parametrize("name", ["identity", "lock", "snapshot"])
+def test_error_about_a_symbolic_link_names_its_rule_and_remedy(node, name):
+    node.stop()
+    target = node.folder / "elsewhere"
+    (node.data / name).rename(target)
+    (node.data / name).symlink_to(target)
+    os.chown(node.data, NOBODY, NOBODY)
+    error = run(NODE, "--data", node.data, "--bind=127.0.0.1:0", "--http=127.0.0.1:0", status=1)
+    assert "root follows a link only" in error and "give its target to that user" in error
+    os.chown(target, NOBODY, NOBODY)
+    node.start()
