@@ -134,14 +134,16 @@ static void command_stop(struct process *process, siginfo_t stop)
 }
 
 /* During a stop, only death by a signal that is no part of the stop is a crash. At any other time,
- * every exit is one, except with a --success-status, or with status 0 of a batch job. */
+ * every exit is one, except with status 0 of a batch job. A --success-status never is. */
 static bool exit_is_crash(const struct process *process, bool is_stopping)
 {
     int status = process->status, number = WTERMSIG(status);
     bool is_job = peer.port == 0 && peer.check.command == NULL;
 
+    if (is_success_status[WIFSIGNALED(status) ? 128 + number : WEXITSTATUS(status)])
+        return false;
     if (!WIFSIGNALED(status))
-        return !is_stopping && !is_success_status[WEXITSTATUS(status)] && !(is_job && status == 0);
+        return !is_stopping && !(is_job && status == 0);
     return !is_stopping ||
            (number != SIGTERM && number != SIGINT && number != process->stop_signal &&
             sigismember(&process->sent, number) != 1);
@@ -267,7 +269,8 @@ const struct command command_run = {
         "  --port-wait TIME how long to ignore a program that already has the port (default: 10s)\n"
         "  --notify         report to systemd (Type=notify) when the peer is registered\n"
         "  --success-status N\n"
-        "                   count an exit with this status as a planned stop; may be repeated\n"
+        "                   count an exit with this status as a planned stop; may be repeated.\n"
+        "                   For a signal, add 128 to its number: 137 is SIGKILL\n"
         "\n"
         "All options of `aurora register` work too. --ttl defaults to 15s, and --wait to all.\n"
         "--permanent has no effect: the peer is kept registered for as long as this runs.\n"

@@ -80,6 +80,18 @@ def test_success_status_covers_a_one_off_command(node: Node, status: int, is_los
     assert node.metric("aurora_service_lost_peers") == is_lost
 
 
+@pytest.mark.parametrize("is_stopping", [False, True])
+@pytest.mark.parametrize("status, is_lost", [(137, False), (9, True)])
+def test_success_status_covers_a_signal(node: Node, status: int, is_lost: bool,
+                                        is_stopping: bool) -> None:  # fmt: skip
+    with Running([node], *WEB, f"--success-status={status}", *server("kill -KILL $$")) as running:
+        wait_listed(node)
+        pid = pid_in(running)
+        os.kill(running.process.pid if is_stopping else pid, signal.SIGTERM)
+        assert running.process.wait(TIMEOUT_S) == -signal.SIGKILL
+    assert not listed(node) and node.metric("aurora_service_lost_peers") == is_lost
+
+
 @pytest.mark.parametrize("status", ["", "-1", "256", "0,1", "TERM"])
 def test_invalid_success_status_is_refused(status: str) -> None:
     done = run_alone(f"--success-status={status}", "echo", "started")
