@@ -352,11 +352,25 @@ static void on_connect(void *context, unsigned ready)
         control_connection_open(control, fd, false);
 }
 
+/* The refusal includes the HTTP address and the certificate's pin, which are not secret. A command
+ * that has its own token needs them to find the node after a change of port or TLS. */
+static void control_refuse_user(struct control *control, int fd)
+{
+    char text[CONTROL_ANSWER_MAX_BYTES];
+    struct buffer answer;
+
+    buffer_init_in(&answer, text, sizeof text);
+    buffer_add_text(&answer, "{\"ok\":false,\"is_stranger\":true,"
+                             "\"error\":\"you are not in the group " SERVICE_GROUP "\",\"ports\":");
+    control->on_request(control->context, &(struct control_request){.command = CONTROL_PORTS},
+                        &answer);
+    buffer_add_text(&answer, "}\n");
+    (void)!send(fd, answer.data, answer.len, MSG_NOSIGNAL | MSG_DONTWAIT);
+}
+
 /* Refuses other users before reading from them, so that they cannot occupy a slot. */
 static void on_group_connect(void *context, unsigned ready)
 {
-    static const char refusal[] = "{\"ok\":false,\"is_stranger\":true,"
-                                  "\"error\":\"you are not in the group " SERVICE_GROUP "\"}\n";
     struct control *control = context;
     int fd = accept4(control->group_fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
 
@@ -367,7 +381,7 @@ static void on_group_connect(void *context, unsigned ready)
         control_connection_open(control, fd, true);
         return;
     }
-    (void)!send(fd, refusal, sizeof refusal - 1, MSG_NOSIGNAL | MSG_DONTWAIT);
+    control_refuse_user(control, fd);
     close(fd);
 }
 

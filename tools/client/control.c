@@ -160,3 +160,14 @@ json_t *control_look(const char *data, const char *command)
     bool is_done = control_ask(data, LOOK_TIMEOUT_MS, line, &said) == EXIT_DONE;
     return is_done ? json_text_read(said, 0) : NULL;
 }
+
+json_t *control_public_ports(const char *data)
+{
+    int fd = connect_as_member(data, LOOK_TIMEOUT_MS);
+    if (fd < 0)
+        return NULL;
+    auto_free char *text = exchange(fd, "{\"command\":\"ports\"}");
+    close(fd);
+    json_auto_t *refusal = json_text_read(text, 0);
+    return json_incref(json_object_get(refusal, "ports"));
+}

@@ -16,3 +16,5 @@ enum exit_status control_ask(const char *data, long timeout_ms, const char *comm
 /* Sends a command without arguments, such as "status". Returns NULL on failure, and prints
  * nothing. */
 json_t *control_look(const char *data, const char *command);
+/* Returns the addresses that the service reports to a user outside its group, or NULL. */
+json_t *control_public_ports(const char *data);

@@ -32,6 +32,13 @@ struct local {
 };
 static struct local *found;
 
+struct followed {
+    struct followed *next;
+    char *first_url, *folder;
+    const char *last_url;
+};
+static struct followed *all_followed;
+
 static char *text_join(const char *first, const char *second)
 {
     char *text;
@@ -221,9 +228,8 @@ bool local_is_own_folder(const char *path)
     return strcmp(real != NULL ? real : path, real_own != NULL ? real_own : own) == 0;
 }
 
-const char *local_find(const char *folder)
+static const char *local_add(const char *folder, const json_t *ports)
 {
-    json_auto_t *ports = ports_in(folder);
     const char *http = json_text_of(ports, "http");
     if (http == NULL || strrchr(http, ':') == NULL) {
         return NULL;
@@ -243,6 +249,12 @@ const char *local_find(const char *folder)
     return keep(local);
 }
 
+const char *local_find(const char *folder)
+{
+    json_auto_t *ports = ports_in(folder);
+    return local_add(folder, ports);
+}
+
 bool local_listens_at(const char *folder, const char *address)
 {
     json_auto_t *ports = ports_in(folder);
@@ -257,8 +269,47 @@ char *local_id(const char *folder)
     return id != NULL ? text_join(id, "") : NULL;
 }
 
+void local_follow(const char *url, const char *folder)
+{
+    struct followed *followed = memory_own(malloc(sizeof *followed));
+    char *copy = text_join(url, "");
+    *followed = (struct followed){all_followed, copy, text_join(folder, ""), copy};
+    all_followed = followed;
+}
+
+/* Recognizes a result of local_refresh by its pointer, since another node may have had that URL. */
+static struct followed *followed_find(const char *url)
+{
+    struct followed *match = NULL;
+    for (struct followed *at = all_followed; at != NULL; at = at->next) {
+        if (at->last_url == url)
+            return at;
+        if (strcmp(at->first_url, url) == 0)
+            match = at;
+    }
+    return match;
+}
+
+const char *local_refresh(const char *node)
+{
+    struct followed *followed = followed_find(node);
+    if (followed == NULL)
+        return node;
+    const char *url = local_find(followed->folder);
+    if (url == NULL && errno == EACCES) {
+        json_auto_t *ports = control_public_ports(followed->folder);
+        url = local_add(followed->folder, ports);
+    }
+    if (url != NULL)
+        followed->last_url = url;
+    return followed->last_url;
+}
+
 const char *local_url(const char *node)
 {
+    const struct followed *followed = followed_find(node);
+    if (followed != NULL)
+        return followed->last_url;
     return strstr(node, "://") != NULL ? node : local_find(node);
 }
 

@@ -22,8 +22,13 @@ bool local_is_own_folder(const char *path);
 const char *local_find(const char *folder);
 /* Returns the URL for an entry of struct nodes, which is a URL or a data directory. Checks the
  * directory on each call, because its node may have started since. Returns NULL if it is not
- * running. */
+ * running. For a followed URL, returns the last result of local_refresh. */
 const char *local_url(const char *node);
+/* Records that this URL stands for the node in a data directory, wherever it listens later. */
+void local_follow(const char *url, const char *folder);
+/* Finds a followed node again, because a restart may change its port, scheme or certificate.
+ * Returns its last known URL. Returns any other entry of struct nodes unchanged. */
+const char *local_refresh(const char *node);
 /* Returns true if the data directory says that its node listens at this address, "IP:PORT". */
 bool local_listens_at(const char *folder, const char *address);
 /* Returns the ID of the node that is running in this directory, which the caller frees, or NULL. */

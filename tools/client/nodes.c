@@ -90,9 +90,11 @@ void nodes_add_typed(struct nodes *nodes, const char *text)
 static bool find_one(struct nodes *nodes, const char *folder)
 {
     const char *url = local_find(folder);
-    if (url != NULL)
-        add_one(nodes, url, strlen(url));
-    return url != NULL;
+    if (url == NULL)
+        return false;
+    add_one(nodes, url, strlen(url));
+    local_follow(url, folder);
+    return true;
 }
 
 bool nodes_find(struct nodes *nodes, const char *folder)
@@ -178,8 +180,10 @@ void nodes_choose(struct nodes *nodes, const char **data)
         return;
     }
     nodes_add(nodes, DEFAULT_ADDRESS);
-    if (*data != NULL)
-        trust_expect(DEFAULT_ADDRESS, *data);
+    if (*data == NULL)
+        return;
+    trust_expect(DEFAULT_ADDRESS, *data);
+    local_follow(nodes->urls[0], *data);
 }
 
 /* Points out a port that is probably not the node's HTTP port. */

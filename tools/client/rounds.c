@@ -2,6 +2,9 @@
 /* rounds.c - node failover for long-running commands */
 #include "tools/client/rounds.h"
 
+#include <string.h>
+
+#include "tools/client/local.h"
 #include "tools/client/stop.h"
 
 #define PATIENCE_LEAST_MS  250   /* delay before trying the next node */
@@ -10,7 +13,15 @@
 
 const char *rounds_url(const struct rounds *rounds)
 {
-    return rounds->nodes->urls[rounds->node];
+    const char *node = rounds->nodes->urls[rounds->node];
+    return rounds->in_vain > 0 ? local_refresh(node) : node;
+}
+
+bool rounds_update_url(const struct rounds *rounds, const char **url)
+{
+    const char *before = *url;
+    *url = local_refresh(rounds->nodes->urls[rounds->node]);
+    return strcmp(before, *url) != 0;
 }
 
 void rounds_end(struct rounds *rounds, bool was_heard)

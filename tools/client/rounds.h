@@ -20,7 +20,11 @@ struct rounds {
     long patience_ms;
 };
 
+/* Returns the URL for the next connection. Before a reconnection, finds a local node again. */
 const char *rounds_url(const struct rounds *);
+/* Call this if the node at *url has refused a connection: it may have turned on TLS just after it
+ * was looked up. Updates *url, and returns true if that has changed. */
+bool rounds_update_url(const struct rounds *, const char **url);
 /* Call this when the connection to the current node has failed or ended. `was_heard` is true if the
  * node answered. */
 void rounds_end(struct rounds *, bool was_heard);

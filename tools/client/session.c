@@ -382,6 +382,9 @@ static bool stay(struct session *session)
     session->url = rounds_url(&session->rounds);
     session->was_ready = session->is_ready = session->is_over = false;
     session->websocket = session_open(session, &fault);
+    if (session->websocket == NULL && fault.status == 400 &&
+        rounds_update_url(&session->rounds, &session->url))
+        session->websocket = session_open(session, &fault);
     if (session->websocket == NULL && comes_again(session, fault.status, fault.text))
         session->websocket = session_open(session, &fault);
     session->has_new_token = false;

@@ -50,14 +50,14 @@ void trust_expect(const char *address, const char *folder)
 {
     struct trusted *node = trusted_get(address);
     struct stat about;
-    free(node->folder);
-    node->folder = NULL;
     if (stat(folder, &about) == 0) {
         node->has_user = true;
         node->user = about.st_uid;
     }
-    if (local_listens_at(folder, address))
-        node->folder = memory_own(strdup(folder));
+    if (!local_listens_at(folder, address))
+        return; /* keeps the directory of a node that has just stopped, to guard its port */
+    free(node->folder);
+    node->folder = memory_own(strdup(folder));
 }
 
 /* `is_connected`: somebody has accepted our connection, so that a port without an owner is one

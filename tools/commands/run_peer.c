@@ -7,6 +7,7 @@
 #include <sys/mman.h>
 
 #include "tools/client/json_text.h"
+#include "tools/client/local.h"
 #include "tools/client/port_probe.h"
 #include "tools/client/secrets.h"
 #include "tools/client/stop.h"
@@ -204,7 +205,7 @@ static bool node_await(const struct run_peer *peer, const struct client *client)
         if (run_ticket_remove(peer->ticket, peer->session.exit))
             return false;
         poll(NULL, 0, REMOVAL_RETRY_MS);
-        client_ask(client, client->nodes.urls[i], "GET", "/ready?once", NULL, &said);
+        client_ask(client, local_refresh(client->nodes.urls[i]), "GET", "/ready?once", NULL, &said);
         free(said.text);
     }
     return true;
@@ -289,6 +290,8 @@ static void remove_if_listed(struct session *session)
         return;
     for (size_t i = 0; i < nodes->count; i++) /* the session's node comes last */
         client->nodes.urls[i] = nodes->urls[(session->rounds.node + 1 + i) % nodes->count];
+    for (size_t i = 0; response == NULL && i < nodes->count; i++)
+        (void)local_refresh(nodes->urls[i]);
     auto_free char *escaped = client_escape(peer->id);
     auto_free char *path = memory_format("/v1/peers/%s", escaped);
     auto_free char *body = memory_format("{\"exit\":\"%s\"}", session->exit);

@@ -238,7 +238,10 @@ static enum exit_status watch_on(struct watching *watching)
     struct rounds *rounds = &watching->rounds;
     for (;;) {
         watching->url = rounds_url(rounds);
-        if (listen_to(watching) || (has_new_token(watching) && listen_to(watching)))
+        if (listen_to(watching) ||
+            (watching->status == 400 && rounds_update_url(rounds, &watching->url) &&
+             listen_to(watching)) ||
+            (has_new_token(watching) && listen_to(watching)))
             return EXIT_DONE;
         rounds_end(rounds, watching->is_heard);
         if (watching->outcome == STREAM_NEW_TOKEN)

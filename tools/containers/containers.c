@@ -34,15 +34,13 @@ static const char *containers_socket(const struct request *request)
     return NULL;
 }
 
-/* Finds the local node through its data directory from now on, because it may have another address
- * after a restart. */
-static void containers_follow_node(const struct request *request, struct client *client,
-                                   char *folder)
+/* Unlike other commands, this one follows the local node even if the user has given its URL. */
+static void containers_follow_node(const struct request *request)
 {
-    const char *url = folder != NULL ? local_find(folder) : NULL;
+    const char *url = request->data != NULL ? local_find(request->data) : NULL;
 
-    if (url != NULL && strcmp(url, request->client.nodes.urls[client->nodes.last]) == 0)
-        client->nodes.urls[client->nodes.last] = folder;
+    if (url != NULL)
+        local_follow(url, request->data);
 }
 
 static enum exit_status containers_run(const struct request *request)
@@ -51,7 +49,7 @@ static enum exit_status containers_run(const struct request *request)
     struct reconciler_options options = {.client = &client,
                                          .socket = containers_socket(request),
                                          .host = request_option(request, "host-name")};
-    auto_free char *text = NULL, *folder = NULL;
+    auto_free char *text = NULL;
     json_auto_t *node = NULL;
 
     if (options.socket == NULL || !write_read_delay(request, &options.drain_ms))
@@ -70,8 +68,7 @@ static enum exit_status containers_run(const struct request *request)
     /* Unlike host names, node names are unique, so no host removes another's peers. */
     if (options.host == NULL)
         options.host = json_text_in(node, "name");
-    folder = request->data != NULL ? memory_own(strdup(request->data)) : NULL;
-    containers_follow_node(request, &client, folder);
+    containers_follow_node(request);
     output_say("registering the containers of %s as %s-NAME", options.socket, options.host);
     reconciler_run(&options);
     return EXIT_DONE;

@@ -7,6 +7,7 @@
 
 #include "tools/client/admin.h"
 #include "tools/client/json_text.h"
+#include "tools/client/local.h"
 #include "tools/containers/labels.h"
 #include "tools/containers/listings.h"
 #include "tools/containers/notices.h"
@@ -57,7 +58,7 @@ static bool publisher_call(struct publisher *publisher, const char *method, cons
     if (client_now_ms() < publisher->retry_at_ms)
         return false;
     for (size_t i = nodes->last; i < nodes->count; i++) {
-        url = nodes->urls[i];
+        url = local_refresh(nodes->urls[i]);
         free(said->text);
         client_ask(&publisher->client, url, method, path, body, said);
         if (response_lacks_token(said) && admin_renew_token(ADMIN_STREAM)) {
