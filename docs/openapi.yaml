@@ -42,7 +42,7 @@ paths:
           headers:
             X-Aurora-Confirmed: {$ref: "#/components/headers/Confirmed"}
             X-Aurora-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}
-            X-Aurora-Warning: {description: Reports a likely mistake in the address or health check, schema: {type: string}}
+            X-Aurora-Warning: {description: Reports a likely mistake or earlier maintenance, schema: {type: string}}
             X-Aurora-View: {$ref: "#/components/headers/View"}
             X-Aurora-Converged: {$ref: "#/components/headers/Converged"}
           content:
@@ -78,6 +78,8 @@ paths:
       responses:
         "200":
           description: The home node has renewed the lease
+          headers:
+            X-Aurora-Warning: {description: Names the listed address of a revived peer, schema: {type: string}}
           content: {application/json: {schema: {$ref: "#/components/schemas/Heartbeat"}}}
         "400": {$ref: "#/components/responses/Malformed"}
         "404": {$ref: "#/components/responses/UnknownPeer"}

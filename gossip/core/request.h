@@ -213,6 +213,8 @@ struct group_at_node {
 struct gossip_reply {
     uint64_t request;
     enum gossip_result result;
+    bool has_revived;               /* the heartbeat has listed an expired peer again */
+    bool has_set_maintenance_aside; /* the ID was in maintenance for another service */
     /* For RESULT_INVALID, the invalid field's name in the HTTP API. Otherwise NULL. */
     const char *field;
     struct blob *record;    /* the peer's record, or NULL if this node does not have it */

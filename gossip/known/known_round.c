@@ -61,7 +61,7 @@ void known_round_on_record(struct known_round *round, const struct gossip *g,
         round->scan.is_wanted = true;
         return;
     }
-    entry = known_table_observe(&round->table, name, now);
+    entry = known_table_observe(&round->table, name, record.registered_at_ms, now);
     if (entry != NULL)
         entry->local.is_urgent = true;
 }
@@ -92,7 +92,7 @@ static void scan_read(struct known_round *round, const struct log *log, const st
         return;
     struct span name = instance_service(entry->blob, &record);
     if (name.len > 0 && log->home_state.is != HOME_GONE)
-        (void)known_table_observe(&round->table, name, now);
+        (void)known_table_observe(&round->table, name, record.registered_at_ms, now);
 }
 
 /* Reads the next records of one log. The position is a version, because indexes change. */

@@ -7,8 +7,6 @@
 
 #include "gossip/known/known_carrier.h"
 
-/* How often each carrier is checked, and the registry is scanned during a trial. */
-#define KNOWN_ROUND_MS 30000
 /* The host calls known_round_step this often while the table has entries. */
 #define KNOWN_TICK_MS 1000
 

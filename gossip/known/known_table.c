@@ -137,25 +137,46 @@ bool known_table_merge(struct known_table *table, const struct known_entry *entr
            table_store(table, entry) != NULL;
 }
 
+/* Returns for how long the name had no instance before this one, beyond the time between two scans.
+ * The registration's time covers what this node has missed while it was stopped or suspended. */
+static uint64_t entry_gap_ms(const struct known_entry *entry, uint64_t registered_at_ms,
+                             struct gossip_time now)
+{
+    bool was_seen = entry->local.seen_ms != 0;
+    uint64_t began_s = entry->until_s > KNOWN_TRIAL_S ? entry->until_s - KNOWN_TRIAL_S : 0;
+    uint64_t from_ms = was_seen ? entry->local.seen_wall_ms : began_s * 1000;
+    uint64_t to_ms = registered_at_ms < now.wall_ms ? registered_at_ms : now.wall_ms;
+    uint64_t gap_ms = to_ms > from_ms ? to_ms - from_ms : 0;
+    if (was_seen && now.mono_ms > entry->local.seen_ms + gap_ms)
+        gap_ms = now.mono_ms - entry->local.seen_ms;
+    return gap_ms > KNOWN_ROUND_MS ? gap_ms - KNOWN_ROUND_MS : 0;
+}
+
+static void entry_note_instance(struct known_entry *entry, uint64_t absent_ms,
+                                struct gossip_time now)
+{
+    entry->local.absent_ms = absent_ms;
+    entry->local.seen_ms = now.mono_ms + 1;
+    entry->local.seen_wall_ms = now.wall_ms;
+}
+
 /* An instance of an unknown or retired name starts a trial: the name is known for KNOWN_TRIAL_S,
- * with 0 expected. If it has an instance at the end, and this node has seen no long gap, it is
+ * with 0 expected. If it has an instance at the end, and had one for most of the time, it is
  * known for good, with 1 expected. Otherwise, the next instance starts another trial. Both steps
  * keep the stamp. No trial starts while KNOWN_LEARNED_MAX names are known. */
 struct known_entry *known_table_observe(struct known_table *table, struct span name,
-                                        struct gossip_time now)
+                                        uint64_t registered_at_ms, struct gossip_time now)
 {
     uint64_t now_s = now.wall_ms / 1000;
     struct known_entry *own = known_table_find(table, name);
     struct known_entry next = own != NULL ? *own : entry_named(name);
     bool was_seen = next.local.seen_ms != 0;
-    bool has_gap =
-        next.local.has_gap || (was_seen && now.mono_ms > next.local.seen_ms + KNOWN_GAP_MS);
+    uint64_t absent_ms = next.local.absent_ms + entry_gap_ms(&next, registered_at_ms, now);
     if (own != NULL && known_entry_is_known(own, now_s)) {
-        own->local.has_gap = has_gap;
-        own->local.seen_ms = now.mono_ms + 1;
+        entry_note_instance(own, absent_ms, now);
         return NULL;
     }
-    bool has_passed = was_seen && !has_gap;
+    bool has_passed = was_seen && absent_ms <= KNOWN_GAP_MS;
     table_count(table, now_s);
     if (!has_passed && table->known_count >= KNOWN_LEARNED_MAX) {
         table->refusals++;
@@ -165,7 +186,7 @@ struct known_entry *known_table_observe(struct known_table *table, struct span n
     next.expected = has_passed ? 1 : 0;
     own = table_store(table, &next);
     if (own != NULL)
-        own->local.seen_ms = now.mono_ms + 1;
+        entry_note_instance(own, 0, now);
     return own;
 }
 

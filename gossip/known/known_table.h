@@ -12,7 +12,9 @@
 
 /* A name without an instance after this time was a short job, and is forgotten. */
 #define KNOWN_TRIAL_S 3600
-/* A longer absence ends the trial, or a job that starts every hour would pass it. */
+/* How often each carrier is checked, and the registry is scanned during a trial. */
+#define KNOWN_ROUND_MS 30000
+/* A name fails the trial if its absences add up to more, or a periodic job would pass it. */
 #define KNOWN_GAP_MS 900000
 /* How long a retirement is kept, so that a returning node does not revive the name. */
 #define KNOWN_KEEP_S (30 * 86400)
@@ -34,11 +36,13 @@ struct known_entry {
     uint64_t until_s;  /* the name is known before this time; 0 if it is retired */
     /* This node's own notes, which each change resets. The times are monotonic, or 0 for none. */
     struct {
-        uint64_t seen_ms;    /* when it last saw an instance during the trial */
-        uint64_t check_ms;   /* when to check the carrier next */
-        uint64_t waiting_ms; /* since when the carrier has been missing or outdated */
-        uint64_t written_ms; /* when it last registered or renewed the carrier */
-        bool has_gap, is_urgent;
+        uint64_t seen_ms;      /* when it last saw an instance during the trial */
+        uint64_t seen_wall_ms; /* the same, on the wall clock */
+        uint64_t absent_ms;    /* total time of the trial without an instance */
+        uint64_t check_ms;     /* when to check the carrier next */
+        uint64_t waiting_ms;   /* since when the carrier has been missing or outdated */
+        uint64_t written_ms;   /* when it last registered or renewed the carrier */
+        bool is_urgent;
     } local;
 };
 
@@ -58,7 +62,8 @@ struct known_entry *known_table_find(const struct known_table *, struct span nam
 /* Returns true if the entry has changed the table. */
 bool known_table_merge(struct known_table *, const struct known_entry *, uint64_t now_s);
 /* Notes that an instance is running. Returns the entry if that has changed it, or else NULL. */
-struct known_entry *known_table_observe(struct known_table *, struct span name, struct gossip_time);
+struct known_entry *known_table_observe(struct known_table *, struct span name,
+                                        uint64_t registered_at_ms, struct gossip_time);
 /* An administrator's write. Returns the new entry, or NULL if there is no room for it. */
 const struct known_entry *known_table_expect(struct known_table *, struct span name,
                                              uint32_t expected, uint64_t wall_ms);

@@ -279,6 +279,7 @@ static void expired_revive(struct gossip *g, struct command *command, struct rec
         adopt_with(g, peer, &record) != RESULT_OK)
         return;
     command_run(g, registry_peer(g, command->peer_id), command, reply);
+    reply->has_revived = reply->result == RESULT_OK;
     batch_flush(g);
 }
 

@@ -10,6 +10,9 @@
 
 struct gossip;
 
+/* Returns true if this node is no longer a member, and so cannot end its machine's maintenance. */
+bool machine_is_forgotten(const struct gossip *, uint64_t tag);
+
 /* Begins or ends the machine's maintenance in one of our records. Returns true if that has changed
  * the record, which then points into `room`. */
 bool machine_apply(struct gossip *, struct record *, uint64_t since_ms,

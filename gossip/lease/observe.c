@@ -7,6 +7,7 @@
 #include "gossip/core/core.h"
 #include "gossip/lease/adopt.h"
 #include "gossip/lease/lease.h"
+#include "gossip/lease/machine.h"
 #include "gossip/lease/permit.h"
 #include "gossip/records/conflict.h"
 #include "gossip/records/sync.h"
@@ -141,6 +142,8 @@ static bool report_apply(const struct gossip *g, const struct peer *peer,
     struct reports change = reports_of_change(&command->change, seq_stamp(seq));
     if (!reports_merge(&reports, &change) && !conflict_winner_lacks_reports(g, peer))
         return false;
+    if (command->change.maintenance == MAINTENANCE_OFF && machine_is_forgotten(g, record->machine))
+        record->machine = 0;
     if (!health_data_put_reports(record, &reports, g->now.wall_ms, RECORD_SLACK_BYTES, tail) ||
         !conflict_stamps_reports(g))
         record->seq = seq > known ? seq : conflict_write_seq(g, known);

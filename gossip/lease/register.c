@@ -271,6 +271,8 @@ static void entrant_answer(struct gossip *g, struct entrant *entrant)
             reply->result = RESULT_TOO_LARGE;
         } else {
             lease_operation_made(g);
+            reply->has_set_maintenance_aside =
+                entrant->inheritance.displaced.values.is_in_maintenance;
             conn_set_registered(g, peer_lease(g, peer), entrant->registration->conn_set);
             reply->record = blob_retain(lease_record(g, peer_lease(g, peer)));
             reply->expires_in_ms = peer_expires_in_ms(g, peer);

@@ -272,6 +272,13 @@ static void versions_tally(const struct gossip *g, const struct member *member, 
         versions->newer_count += by;
 }
 
+/* Any change to a member may show that a node in maintenance has been replaced. */
+static void members_review_machines(struct gossip *g)
+{
+    if (!LIST_EMPTY(&g->members->in_maintenance) || g->members->lacks_machine)
+        notice_leave(g, (struct notice){.kind = NOTICE_MACHINE});
+}
+
 void member_tally(const struct gossip *g, struct member *member, int by)
 {
     struct members *members = g->members;
@@ -305,6 +312,7 @@ void member_set_state(struct gossip *g, struct member *member, enum member_state
     member_tally(g, member, 1);
     if (!is_new)
         return;
+    members_review_machines(g);
     if ((state == MEMBER_UNREACHABLE || state == MEMBER_DEAD) && !link_is_refused(member->link) &&
         !member->is_dismissed && since_ms > g->members->lost_ms)
         g->members->lost_ms = since_ms;
@@ -421,8 +429,7 @@ struct member *members_find_machine(struct gossip *g, uint64_t tag)
 struct member *members_insert(struct gossip *g, struct life *life)
 {
     struct member *member = member_add(g, life, false);
-    if (life->is_in_maintenance || g->members->lacks_machine)
-        notice_leave(g, (struct notice){.kind = NOTICE_MACHINE});
+    members_review_machines(g);
     member_seek_namesakes(g->members, member);
     member_report(g, member);
     return member;
@@ -441,8 +448,10 @@ bool member_renew(struct gossip *g, struct member *member, struct life *life)
     member->life = life;
     marks_replace(g->members, old, life);
     member_tally(g, member, 1);
-    if (old->is_in_maintenance || life->is_in_maintenance)
+    if (old->is_in_maintenance)
         notice_leave(g, (struct notice){.kind = NOTICE_MACHINE});
+    else
+        members_review_machines(g);
     if (is_renamed)
         member_seek_namesakes(g->members, member);
     blob_release(old->statement);
@@ -515,6 +524,7 @@ void members_dismiss(struct gossip *g, struct member *member)
     member_tally(g, member, -1);
     member->is_dismissed = true;
     member_tally(g, member, 1);
+    members_review_machines(g);
     member_tell(g, member, MEMBER_FORGOTTEN, true);
     notice_leave(g, (struct notice){.kind = NOTICE_MEMBER_CHANGED, .tag = member->life->tag});
 }
@@ -530,6 +540,7 @@ void members_forget(struct gossip *g, struct member *member, bool is_dismissed)
     members->count--;
     members->own_index -= index < members->own_index;
     members->found = NULL;
+    members_review_machines(g);
     member_tally(g, member, -1);
     notice_leave(g, (struct notice){.kind = NOTICE_MEMBER_TABLE, .tag = member->life->tag});
     forgotten_add(

@@ -61,7 +61,7 @@ void why_init(struct api *api)
 {
     api->why = mem_alloc(sizeof *api->why);
     api->why->ring = mem_alloc(WHY_EVENTS_MAX * sizeof *api->why->ring);
-    api->departures = api->why->departures = departures_new(&api->view);
+    api->departures = api->why->departures = departures_new(&api->view, api->options.services);
     api->why->started_ms = (int64_t)api->options.started_ms;
 }
 

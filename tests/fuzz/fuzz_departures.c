@@ -69,7 +69,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     require(key_library_init());
     service_health_init(&view.services);
-    struct departures *departures = departures_new(&view);
+    struct departures *departures = departures_new(&view, NULL);
     loss_sync_receive(departures, &view, input, 1000);
     loss_sync_begin(&note, 128);
     while (input.len > 0) {

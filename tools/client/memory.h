@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/shell.h"
+
 /* Returns the pointer. Aborts if it is NULL, which means that memory has run out. */
 static inline void *memory_own(void *made)
 {
@@ -24,6 +26,12 @@ __attribute__((format(printf, 1, 2))) static inline char *memory_format(const ch
     int len = vasprintf(&text, format, arguments);
     va_end(arguments);
     return memory_own(len < 0 ? NULL : text);
+}
+
+/* Returns the result of shell_quote, which the caller frees. */
+static inline char *memory_shell_word(const char *text)
+{
+    return shell_quote(span_of_text(text), memory_own(malloc(SHELL_QUOTED_SIZE(strlen(text)))));
 }
 
 static inline void memory_free_at(void *place)

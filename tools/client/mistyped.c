@@ -187,9 +187,10 @@ enum exit_status mistyped_argument(const struct request *request)
         typed[strspn(typed, "0123456789")] == '\0')
         return request_refuse(request, "unexpected argument \"%s\"; did you mean --port %s?", typed,
                               typed);
+    auto_free char *quoted = memory_shell_word(typed);
     if (takes_option(request->command, "archetype"))
         return request_refuse(request, "unexpected argument \"%s\"; did you mean --archetype %s?",
-                              typed, typed);
+                              typed, quoted);
     return request_refuse(request, "unexpected argument \"%s\"", typed);
 }
 
@@ -209,10 +210,11 @@ void mistyped_peer(const struct client *client, const char *id)
         json_array_append(ids, json_object_get(peer, "peer_id"));
     }
     auto_free char *text = output_cell(ids);
+    auto_free char *quoted = memory_shell_word(id);
     if (json_array_size(ids) > 0)
         output_say("%s is a service, but this command needs a peer's ID, such as %s; `aurora peers "
                    "--archetype %s` lists them",
-                   id, text, id);
+                   id, text, quoted);
 }
 
 void mistyped_option(const struct request *request, const char *typed,

@@ -180,10 +180,12 @@ static bool is_another(struct asked *asked, const json_t *status)
     if (id == NULL || strcmp(id, json_text_of(asked->node, "id")) == 0)
         return false;
     json_auto_t *loopback_problem = loopback_problem_of(asked);
+    auto_free char *quoted = memory_shell_word(json_text_in(status, "name"));
     if (name != NULL && strcmp(name, json_text_in(asked->node, "name")) == 0)
-        set_problem(asked, json_sprintf("a new node with the same name answers at %s; if it has "
-                                        "replaced this one, run `aurora forget %s`",
-                                        asked->url, name));
+        set_problem(asked,
+                    json_sprintf("a new node with the same name answers at %s; if it has "
+                                 "replaced this one, run `aurora forget %s%s`",
+                                 asked->url, shell_operand_prefix(span_of_text(name)), quoted));
     else if (loopback_problem != NULL)
         set_problem(asked, json_incref(loopback_problem));
     else

@@ -288,13 +288,18 @@ enum exit_status write_change_peer(const struct request *request, const char *me
 
     auto_free char *path = memory_format("/v1/peers/%s%s", escaped, suffix);
     enum exit_status status = write_send(request, method, path, body, &response);
+    const char *machine = json_text_of(response, "maintenance_machine");
+    if (done == NULL)
+        done = machine != NULL ? "is still in maintenance, because its machine is"
+                               : "is no longer in maintenance";
     if (response != NULL)
         output_tell("%s %s", request->words[0], done);
     if (status == EXIT_NOT_FOUND)
         mistyped_peer(&request->client, request->words[0]);
-    const char *machine = json_text_of(response, "maintenance_machine");
     if (machine != NULL)
-        output_say("it gets no traffic until you run `aurora maintenance --machine off` on %s",
-                   machine);
+        output_say(
+            "it gets no traffic until you run `aurora maintenance --machine off` on %s. If "
+            "that node is gone for good, use `aurora forget`, and then end the peer's maintenance",
+            machine);
     return status;
 }

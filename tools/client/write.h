@@ -29,7 +29,8 @@ bool write_may_confirm(const json_t *members, const json_t *name);
 /* Like request_ask, but applies --wait. */
 enum exit_status write_send(const struct request *, const char *method, const char *path,
                             const char *body, json_t **response);
-/* Like request_change for the peer that the first argument names, but applies --wait. */
+/* Like request_change for the peer that the first argument names, but applies --wait. If `done`
+ * is NULL, prints whether its maintenance has ended. */
 enum exit_status write_change_peer(const struct request *, const char *method, const char *suffix,
                                    const char *body, const char *done);
 /* Returns true if the node is unreachable or not ready, as when it is isolated, so that other nodes

@@ -13,6 +13,7 @@
 #include "tools/client/command.h"
 #include "tools/client/control.h"
 #include "tools/client/json_text.h"
+#include "tools/client/memory.h"
 #include "tools/setup/new_node.h"
 #include "tools/setup/program.h"
 #include "tools/setup/welcome.h"
@@ -226,16 +227,17 @@ static enum exit_status join_own(const struct request *request, const struct new
     bool has_joined = running != NULL ? join_await(request, node->folder, welcome)
                                       : join_try(request, node, welcome);
     program_hold_signals(false);
+    auto_free char *quoted = memory_shell_word(node->config_file);
     if (has_joined && running != NULL)
         puts("The node is running, and has joined the cluster.");
     else if (has_joined)
         output_tell("The node has joined in a test run, and stopped again. Start it with: "
                     "aurora-node --config %s",
-                    node->config_file);
+                    quoted);
     else
         output_say("the configuration is saved. Repeat this command, or start the node with: "
                    "aurora-node --config %s",
-                   node->config_file);
+                   quoted);
     return has_joined ? EXIT_DONE : EXIT_NOT_READY;
 }
 

@@ -14,7 +14,8 @@
 
 #define SURVEY_AGAIN_MS 200
 
-/* Sends a report with the reason, if there is one. Takes over `fields`. */
+/* Sends a report with the reason, if there is one. Takes over `fields`. For `done`, see
+ * write_change_peer. */
 static enum exit_status health_report_send(const struct request *request, json_t *fields,
                                            const char *done)
 {
@@ -173,9 +174,23 @@ static bool ip_is_own(json_t *known, const char *ip)
     return json_is_true(json_object_get(known, ip));
 }
 
+static void machine_warn_other(const struct client *client, const char *id, const char *own_name)
+{
+    auto_free char *escaped = client_escape(id);
+    auto_free char *path = memory_format("/v1/peers/%s", escaped);
+    json_auto_t *peer = client_look(client, client->nodes.urls[0], path);
+    const char *machine = json_text_of(peer, "maintenance_machine");
+
+    if (machine != NULL && strcmp(machine, own_name) != 0)
+        output_say("warning: the node %s still keeps %s in maintenance; if that node is gone for "
+                   "good, use `aurora forget`",
+                   machine, id);
+}
+
 /* A peer's home node applies the maintenance, and other nodes know only the addresses that this one
- * advertises. Names their peers at the machine's other addresses. */
-static void machine_warn_uncovered(const struct client *client)
+ * advertises. Names their peers at the machine's other addresses, or after `off`, the peers that
+ * another node keeps in maintenance. */
+static void machine_warn_uncovered(const struct client *client, bool is_on)
 {
     const char *url = client->nodes.urls[0];
     json_auto_t *members = client_look(client, url, "/v1/members");
@@ -186,13 +201,19 @@ static void machine_warn_uncovered(const struct client *client)
     size_t i;
 
     json_array_foreach(json_object_get(list, "peers"), i, peer) {
-        if (self != NULL && !json_is_true(json_object_get(peer, "maintenance")) &&
-            !json_equal(json_object_get(peer, "home"), json_object_get(self, "name")) &&
-            own_ip_parse(json_text_in(peer, "address"), ip) && !own_ip_is_loopback(ip) &&
-            !member_advertises(self, ip) && ip_is_own(known, ip))
+        if (self == NULL || !own_ip_parse(json_text_in(peer, "address"), ip) ||
+            own_ip_is_loopback(ip) || !ip_is_own(known, ip))
+            continue;
+        const char *id = json_text_in(peer, "peer_id"), *name = json_text_in(self, "name");
+        bool is_covered = json_is_true(json_object_get(peer, "maintenance"));
+        auto_free char *quoted = memory_shell_word(id);
+        if (!is_on && is_covered)
+            machine_warn_other(client, id, name);
+        if (is_on && !is_covered && strcmp(json_text_in(peer, "home"), name) != 0 &&
+            !member_advertises(self, ip))
             output_say("warning: the peer at %s may keep its traffic, because it is registered at "
-                       "another node; if it runs here, use `aurora maintenance %s on`",
-                       ip, json_text_in(peer, "peer_id"));
+                       "another node; if it runs here, use `aurora maintenance %s%s on`",
+                       ip, shell_operand_prefix(span_of_text(id)), quoted);
     }
 }
 
@@ -215,8 +236,7 @@ static enum exit_status machine_set(const struct request *request, bool is_on)
     request_conclude(request, response,
                      is_on ? "this machine is in maintenance"
                            : "this machine is no longer in maintenance");
-    if (is_on)
-        machine_warn_uncovered(&request->client);
+    machine_warn_uncovered(&request->client, is_on);
     while (request_option(request, WAIT_ALONE) != NULL &&
            !machine_is_confirmed(&request->client, is_on)) {
         if (client_now_ms() >= until_ms) {
@@ -246,10 +266,9 @@ static enum exit_status maintenance_run(const struct request *request)
     if (!write_read_delay(request, &delay_ms))
         return EXIT_USAGE;
     enum exit_status status =
-        is_machine
-            ? machine_set(request, is_on)
-            : health_report_send(request, json_pack("{sb}", "maintenance", is_on),
-                                 is_on ? "is in maintenance" : "is no longer in maintenance");
+        is_machine ? machine_set(request, is_on)
+                   : health_report_send(request, json_pack("{sb}", "maintenance", is_on),
+                                        is_on ? "is in maintenance" : NULL);
     if (is_on && !is_machine && status == EXIT_DONE)
         generated_id_warn(request->words[0]);
     if (!is_on && status == EXIT_NOT_FOUND)

@@ -8,6 +8,7 @@
 #include "tools/client/command.h"
 #include "tools/client/json_text.h"
 #include "tools/client/local.h"
+#include "tools/client/memory.h"
 #include "tools/setup/expose.h"
 #include "tools/setup/own_ip.h"
 #include "tools/setup/service.h"
@@ -38,12 +39,6 @@ static bool installer_hash(const struct request *request, const char *path,
     return is_there;
 }
 
-/* Quotes IPv6 addresses, whose brackets the shell would interpret as a pattern. */
-static const char *quote_for(const char *text)
-{
-    return strchr(text, '[') != NULL ? "'" : "";
-}
-
 /* Prints a shell command that tries each URL until one returns a script with the right hash, and
  * runs that script. The hash makes a valid certificate unnecessary. A proxy is bypassed, because
  * the nodes must reach each other directly anyway. wget runs only if curl is missing (status 127).
@@ -53,10 +48,12 @@ static void installer_show(const json_t *urls, const char *hashes, const char *i
     const json_t *item;
     size_t i;
     bool is_https = strncmp(invitation, "https:", 6) == 0;
+    auto_free char *quoted = memory_shell_word(invitation);
     fputs("for u in", stdout);
     json_array_foreach(urls, i, item) {
         auto_free char *url = output_cell(item);
-        printf(" %s%s%s", quote_for(url), url, quote_for(url));
+        auto_free char *word = memory_shell_word(url);
+        printf(" %s", word);
     }
     output_tell("; do [ -w . ] || cd; echo \"Trying $u\" >&2; "
                 "s=\"$u/install?machine=$(uname -m)\"; "
@@ -66,9 +63,8 @@ static void installer_show(const json_t *urls, const char *hashes, const char *i
                 "! echo 'The invitation is used or expired, or its node is unreachable, "
                 "or this command was wrapped or changed on its way. "
                 "Tell the sender: if someone else used it, they have the cluster key.' >&2 && "
-                "aurora_at=$u sh aurora.sh %s%s%s",
-                is_https ? "k" : "", is_https ? " --no-check-certificate" : "", hashes,
-                quote_for(invitation), invitation, quote_for(invitation));
+                "aurora_at=$u sh aurora.sh %s",
+                is_https ? "k" : "", is_https ? " --no-check-certificate" : "", hashes, quoted);
 }
 
 static void invitation_show(const struct request *request, const json_t *answer)
@@ -84,8 +80,8 @@ static void invitation_show(const struct request *request, const json_t *answer)
         auto_free char *both = memory_format("%s|%s", x86, arm);
         installer_show(urls, strcmp(x86, arm) == 0 ? x86 : both, invitation);
     } else {
-        output_tell("aurora accept %s%s%s", quote_for(invitation), invitation,
-                    quote_for(invitation));
+        auto_free char *quoted = memory_shell_word(invitation);
+        output_tell("aurora accept %s", quoted);
     }
 }
 

@@ -117,9 +117,9 @@ static enum exit_status peers_run(const struct request *request)
     enum exit_status status = request_ask(request, "GET", path, NULL, &answer);
     if (answer != NULL)
         (isatty(STDOUT_FILENO) ? show_peers : print_peers)(json_object_get(answer, "peers"));
+    auto_free char *quoted = memory_shell_word(json_text_in(answer, "cursor"));
     if (json_is_string(json_object_get(answer, "cursor")))
-        output_say("there are more peers; add --cursor %s to see them",
-                   json_text_of(answer, "cursor"));
+        output_say("there are more peers; add --cursor %s to see them", quoted);
     return status;
 }
 

@@ -230,8 +230,9 @@ static void peers_explain(const struct request *request, const char *name)
         return;
     putchar('\n');
     output_table(json_object_get(response, "peers"), columns, sizeof columns / sizeof *columns);
+    auto_free char *quoted = memory_shell_word(name);
     if (json_is_string(json_object_get(response, "cursor")))
-        output_say("there are more peers; `aurora peers --archetype %s` lists all", name);
+        output_say("there are more peers; `aurora peers --archetype %s` lists all", quoted);
 }
 
 static void service_print(const struct request *request, const json_t *service)
@@ -251,11 +252,12 @@ static void service_print(const struct request *request, const json_t *service)
     if (count_of(service, "missing") == 0)
         return;
     putchar('\n');
+    auto_free char *quoted = memory_shell_word(name);
     output_tell("Start or repair its instances. To change the number, run `aurora services "
                 "--expect %s=COUNT`.",
-                name);
+                quoted);
     if (strcmp(json_text_in(service, "status"), "absent") == 0)
-        output_tell("If it is no longer needed, run `aurora services --retire %s`.", name);
+        output_tell("If it is no longer needed, run `aurora services --retire %s`.", quoted);
 }
 
 enum exit_status services_explain(const struct request *request, const char *name)

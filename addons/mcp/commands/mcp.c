@@ -123,10 +123,11 @@ static void say_answer(struct session *session, const char *text)
     say_line(text);
     if (ids == NULL)
         return;
+    auto_free char *quoted = memory_shell_word(session->name);
     if (ferror(stdout))
         output_say("some messages were marked as read but did not reach the agent; to see them, "
                    "run `aurora read %s --recent` on the same node within an hour",
-                   session->name);
+                   quoted);
     for (ids += sizeof member - 1; *ids != '\0' && *ids != ']' && len < HAD_MAX_BYTES - 1; ids++)
         if (*ids != '"')
             session->had[len++] = *ids;

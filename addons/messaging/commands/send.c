@@ -436,10 +436,11 @@ static void sending_conclude(const struct sending *sending)
     auto_free char *queued = memory_format("%zu", sending->away);
     if (!sending->session.request->wants_json && has_lines && sending->away > 0)
         say_queued(sending, queued);
+    auto_free char *quoted = memory_shell_word(sending->key);
     if (sending->status == EXIT_LOST)
         output_say("to retry without creating duplicates, add --key %s (requires nodes of version "
                    "1.4.0 or later)",
-                   sending->key);
+                   quoted);
     if (has_lines && sending->count > 1 && isatty(STDERR_FILENO) && !isatty(STDIN_FILENO))
         output_say("each line was sent as a separate message; use --file - to send them as one");
 }

@@ -105,6 +105,7 @@ struct node_config {
     size_t trusted_count;
     bool knows_proxies; /* the user has set --trust-proxy, perhaps to "none" */
     uint32_t ttl_s;
+    bool revives_expired;
     struct service_list services;
     char service_error[SERVICE_ERROR_BYTES]; /* why the last service was rejected */
     enum log_level log_level;

@@ -129,6 +129,11 @@ static bool take_switch(bool *field, const char *value)
     return *field || strcasecmp(value, "off") == 0 || strcasecmp(value, "false") == 0;
 }
 
+SETTER(revive_expired)
+{
+    return take_switch(&config->revives_expired, value);
+}
+
 SETTER(dns_fallback)
 {
     return take_switch(&config->has_dns_fallback, value);
@@ -433,6 +438,10 @@ const struct option options[] = {
      "How long a registration lasts without a heartbeat, unless it specifies its own TTL.",
      .kind = OPTION_WHOLE_SECONDS, FIELD(ttl_s), .least = PEER_TTL_MIN_S, .most = PEER_TTL_MAX_S,
      .usual = TTL_DEFAULT_S},
+    {NULL, "revive-expired", "on|off",
+     "Whether a heartbeat under /dev, /staging or /prod lists an expired peer again, at its old "
+     "address. Turn it off if your clients register again after status 404.",
+     "on", .expected = "on or off", .set = set_revive_expired},
     {NULL, "write-wait", "auto|none|nearby|all|N",
      "Which nodes must show a write before it returns, unless the request has its own `wait`. N "
      "includes this node. `none` does not wait for the disk either. `auto` is `nearby`, but "

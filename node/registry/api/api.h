@@ -78,6 +78,7 @@ struct api_options {
      * client's own. */
     bool knows_proxies;
     bool takes_over_checks;
+    bool never_revives;       /* --revive-expired off */
     bool has_remote_seed;     /* a seed is a host name, or the address of another machine */
     uint32_t ttl_s;           /* default lease time */
     uint32_t write_wait;      /* default for gossip_command.wait */

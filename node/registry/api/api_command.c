@@ -455,7 +455,7 @@ void api_reply(struct api *api, struct http_exchange *exchange, const struct gos
             writer_put_string(&json, "warning", exchange->note);
     }
     api_json_end(&json);
-    if (route_is_write(pending->route))
+    if (route_is_write(pending->route) || reply->has_revived)
         confirmation_respond(api, exchange, reply);
     else
         api_answer_scratch(api, exchange,

@@ -7,6 +7,7 @@
 
 #include "base/digits.h"
 #include "base/mem.h"
+#include "base/shell.h"
 #include "gossip/core/letter.h"
 #include "gossip/wire/peer_health.h"
 #include "node/http/http_query.h"
@@ -90,25 +91,47 @@ static void warning_add(struct http_exchange *exchange, const char *warning)
     (void)snprintf(note + len, size, "%s%s", len > 0 ? " " : "", warning);
 }
 
-/* Nothing else would tell a restarted service why it gets no traffic. */
-static void maintenance_warn(struct http_exchange *exchange, const struct blob *registered)
+/* Nothing else would tell a restarted service why it gets no traffic, or gets it again. */
+static void maintenance_warn(struct http_exchange *exchange, const struct gossip_reply *reply)
 {
-    char text[WARNING_MAX_BYTES], end[PEER_ID_MAX_BYTES + 1] = "--machine";
+    char text[WARNING_MAX_BYTES], quoted[SHELL_QUOTED_SIZE(PEER_ID_MAX_BYTES)];
     struct record record;
     struct health health;
 
-    statement_record_of(registered, &record);
-    if (!health_read(&record, &health) || !health.report.is_in_maintenance)
-        return;
-    struct span id = record.peer.peer_id, reason = health.report.reason.len > 0
-                                                       ? health.report.reason
-                                                       : span_of_text("no reason given");
-    if (record.machine == 0)
-        snprintf(end, sizeof end, "%.*s", (int)id.len, (const char *)id.data);
+    statement_record_of(reply->record, &record);
+    struct span id = record.peer.peer_id;
+    bool is_in_maintenance = health_read(&record, &health) && health.report.is_in_maintenance;
+    bool is_own = record.machine == 0;
+    if (is_in_maintenance) {
+        struct span reason =
+            health.report.reason.len > 0 ? health.report.reason : span_of_text("no reason given");
+        snprintf(
+            text, sizeof text,
+            "maintenance: this peer gets no traffic, because it is still in maintenance (%.*s). "
+            "End that with `aurora maintenance %s%s off`.",
+            (int)reason.len, (const char *)reason.data, is_own ? shell_operand_prefix(id) : "",
+            is_own ? shell_quote(id, quoted) : "--machine");
+        warning_add(exchange, text);
+    }
+    if (reply->has_set_maintenance_aside && !(is_in_maintenance && is_own)) {
+        snprintf(text, sizeof text,
+                 "maintenance: this ID's earlier maintenance does not apply, because the peer now "
+                 "has other archetypes. To stop its traffic, run `aurora maintenance %s%s on`.",
+                 shell_operand_prefix(id), shell_quote(id, quoted));
+        warning_add(exchange, text);
+    }
+}
+
+/* The client may have moved while its lease was expired. */
+static void revival_warn(struct http_exchange *exchange, const struct blob *record)
+{
+    char text[WARNING_MAX_BYTES];
+    struct peer_contact contact = peer_contact_of(blob_span(record));
+
     snprintf(text, sizeof text,
-             "maintenance: this peer gets no traffic, because it is still in maintenance (%.*s). "
-             "End that with `aurora maintenance %s off`.",
-             (int)reason.len, (const char *)reason.data, end);
+             "address: this peer had expired, and is listed again at %.*s, port %u. If that has "
+             "changed, register it again.",
+             (int)contact.address.len, (const char *)contact.address.data, (unsigned)contact.port);
     warning_add(exchange, text);
 }
 
@@ -119,7 +142,9 @@ bool confirmation_accept(const struct api *api, struct http_exchange *exchange,
                                   "whether the disk of the data directory is full or slow.";
 
     if (pending_of(exchange)->warns_of_maintenance && reply->record != NULL)
-        maintenance_warn(exchange, reply->record);
+        maintenance_warn(exchange, reply);
+    if (reply->has_revived)
+        revival_warn(exchange, reply->record);
     if (reply->result != RESULT_NOT_SAVED || pending_of(exchange)->has_wait ||
         api->options.has_write_wait)
         return reply->result == RESULT_OK;

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "crypto/hex.h"
 #include "crypto/key.h"
+#include "node/cluster/known_services.h"
 #include "node/cluster/view/own_archetypes.h"
 #include "node/registry/api/departure_line.h"
 #include "node/registry/api/limits.h"
@@ -20,11 +21,15 @@
 #include "node/system/unlisted.h"
 
 #define HOUR_MS 3600000
+/* Beyond OUTAGES_MAX, there is room for the first loss of each known service. Names on trial change
+ * every hour, so they must not use up the room of the expected ones. */
+#define LOST_WITH_KNOWN_MAX    (OUTAGES_MAX + KNOWN_LEARNED_MAX)
+#define LOST_WITH_EXPECTED_MAX (LOST_WITH_KNOWN_MAX + KNOWN_LEARNED_MAX + KNOWN_DECLARED_MAX)
 
 static_assert(PEER_ARCHETYPES_MAX <= 16, "departure.lost has a bit for each archetype");
 
 static const size_t tier_max[DEPARTURE_TIERS] = {DEPARTURES_COMMON_MAX, DEPARTURES_RARE_MAX,
-                                                 OUTAGES_MAX, ENDED_PEERS_MAX};
+                                                 LOST_WITH_EXPECTED_MAX, ENDED_PEERS_MAX};
 
 struct departure_list {
     TAILQ_HEAD(departure_queue, departure) all; /* oldest first */
@@ -35,8 +40,9 @@ struct departure_list {
 
 struct departures {
     uint8_t hash_key[HASH_SHORT_KEY_BYTES];
-    struct view *view;  /* NULL on the journal's thread */
-    struct table by_id; /* each peer's latest departure */
+    struct view *view;               /* NULL on the journal's thread */
+    struct known_services *services; /* may be NULL */
+    struct table by_id;              /* each peer's latest departure */
     struct departure_list lists[DEPARTURE_TIERS];
     struct journal *journal, *rated_journal; /* NULL if departures are not saved */
 };
@@ -51,11 +57,12 @@ static struct departures *new_with_key(const uint8_t hash_key[HASH_SHORT_KEY_BYT
     return departures;
 }
 
-struct departures *departures_new(struct view *view)
+struct departures *departures_new(struct view *view, struct known_services *services)
 {
     struct departures *departures = new_with_key(view->hash_key);
 
     departures->view = view;
+    departures->services = services;
     return departures;
 }
 
@@ -169,6 +176,16 @@ bool departures_can_lose(const struct departures *departures, const struct blob 
     return list->count < OUTAGES_MAX && list->record_bytes + record->len <= DEPARTURES_MAX_BYTES;
 }
 
+bool departures_has_reserve_for(const struct departures *departures, struct span service)
+{
+    uint32_t expected;
+
+    return service_health_losses(departures->view, service) == NULL &&
+           known_services_find(departures->services, service, &expected) &&
+           departures->lists[DEPARTURE_LOST].count <
+               (expected > 0 ? LOST_WITH_EXPECTED_MAX : LOST_WITH_KNOWN_MAX);
+}
+
 /* Adds a peer's latest departure to the indexes by ID and by service, or removes it. */
 static void departure_index(struct departures *departures, struct departure *departure,
                             bool is_added)
@@ -268,7 +285,8 @@ static void departure_insert(struct departures *departures, struct departure *de
     struct departure_list *list = &departures->lists[departure->tier];
 
     list->record_bytes += departure->loss.record->len;
-    while (list->count == tier_max[departure->tier] || list->record_bytes > DEPARTURES_MAX_BYTES)
+    while (list->count == tier_max[departure->tier] ||
+           (departure->tier != DEPARTURE_LOST && list->record_bytes > DEPARTURES_MAX_BYTES))
         departure_forget(departures, TAILQ_FIRST(&list->all));
     TAILQ_INSERT_TAIL(&list->all, departure, in_list);
     list->count++;

@@ -60,7 +60,8 @@ struct departure *departure_new(struct departures *, const struct record *, enum
                                 struct span home);
 void departure_free(struct departure *);
 
-struct departures *departures_new(struct view *);
+struct known_services;
+struct departures *departures_new(struct view *, struct known_services *);
 /* Reads the journals, and the reputations of peers whose leases expired while the node was down.
  * Call this before store_start. Later departures are saved, unless `loop` is NULL. */
 void departures_open(struct departures *, const struct store *, struct loop *);
@@ -76,8 +77,10 @@ void departures_keep(struct departures *, struct departure *);
 /* Sets `lost` and `ended`. A change is saved, and may move the departure to another list. */
 void departures_mark(struct departures *, struct departure *, uint16_t lost, uint16_t ended);
 struct departure *departures_first_lost(const struct departures *);
-/* Returns false if another lost peer with this record would push out the oldest one. */
+/* Returns false if the list of lost peers is too full for this record. */
 bool departures_can_lose(const struct departures *, const struct blob *record);
+/* Returns true if even a full list takes a loss of this service: the first of a known one. */
+bool departures_has_reserve_for(const struct departures *, struct span service);
 /* Returns the departures within OUTAGE_KEEP_MS, oldest first, except for those that count as lost.
  * The caller frees the array. */
 struct departure **departures_recent(const struct departures *, uint64_t now_wall_ms,

@@ -64,14 +64,21 @@ bool losses_is_listed(const struct view *view, const struct peer_description *pe
 
 /* --- A loss begins --- */
 
-/* A full list takes no more, or any client could push out the outages of other services. */
-static bool losses_have_room(const struct departures *departures, const struct blob *record)
+/* A full list evicts nothing, or any client could push out the outages of other services. */
+static bool losses_have_room(const struct departures *departures, const struct blob *record,
+                             unsigned lost)
 {
     static struct log_limit limit;
+    struct record decoded;
     uint64_t repeated;
 
     if (departures_can_lose(departures, record))
         return true;
+    statement_record_of(record, &decoded);
+    for (size_t i = 0; i < decoded.peer.archetype_count; i++)
+        if ((lost >> i & 1) != 0 &&
+            departures_has_reserve_for(departures, decoded.peer.archetypes[i]))
+            return true;
     if (log_limit_pass(&limit, clock_mono_ms(), &repeated))
         log_say(LOG_LEVEL_WARNING, "service.too_many_losses",
                 "too many peers are lost to list another; end some with `aurora services --clear`",
@@ -108,9 +115,9 @@ void losses_on_removal(struct departures *departures, struct view *view,
         !loss_is_unplanned(&record, event->peer.reason, event->peer.failure))
         return;
     service_health_add_to_loss_total(view, record.peer.archetypes[0]);
-    if (!losses_have_room(departures, event->peer.record))
-        return;
     uint16_t lost = losses_archetypes_of(view, &record);
+    if (!losses_have_room(departures, event->peer.record, lost))
+        return;
     /* An exit is reported at once, but any other removal may come after the replacement. */
     bool is_replaced =
         (lost & 1) != 0 && ((event->peer.failure == NULL && is_place_shared(view, &record, true)) ||
@@ -275,7 +282,7 @@ void losses_merge(struct departures *departures, const struct view *view, struct
     if ((told->lost & 1) != 0 && losses_is_failed_start(told->loss))
         told->ended |= is_place_shared(view, &record, true);
     if ((told->lost & ~told->ended) != 0 && (known == NULL || departure_open_losses(known) == 0) &&
-        !losses_have_room(departures, told->loss.record))
+        !losses_have_room(departures, told->loss.record, told->lost))
         told->lost = 0;
     /* After a restart, the departure with the later time counts. */
     if (known != NULL && told->wall_ms < known->wall_ms)

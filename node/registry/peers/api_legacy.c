@@ -60,7 +60,7 @@ void api_legacy_heartbeat(struct api *api, const struct api_call *call)
         return;
     if (heartbeat_body_read(&body, call->request->body)) {
         command.peer_id = body.peer_id;
-        command.may_revive = path_has_stage(call->request->path);
+        command.may_revive = !api->options.never_revives && path_has_stage(call->request->path);
         api_tell_home(api, call->exchange, &command);
     } else {
         api_error(api, call->exchange, body.status, body.error);

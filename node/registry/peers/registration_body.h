@@ -87,6 +87,7 @@ enum body_warning {
     WARNING_DEFAULT_ADDRESS, /* written by default_address_warning */
     WARNING_WEIGHT,
     WARNING_PERMANENT,
+    WARNING_LABELS,
     BODY_WARNINGS
 };
 

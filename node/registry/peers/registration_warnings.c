@@ -36,6 +36,13 @@ static bool near_misses_write(const struct registration_body *body,
     return len > 0;
 }
 
+static bool labels_are_list(struct span metadata)
+{
+    struct span labels = json_scan_member(metadata, "labels");
+
+    return labels.len > 0 && labels.data[0] == '[';
+}
+
 bool registration_body_warning(const struct registration_body *body, enum body_warning warning,
                                char out[BODY_WARNING_MAX_BYTES])
 {
@@ -63,6 +70,10 @@ bool registration_body_warning(const struct registration_body *body, enum body_w
         snprintf(out, BODY_WARNING_MAX_BYTES, "permanent: is ignored, because %s.",
                  body->values[BODY_CHECK].len == 0 ? "the peer has no check"
                                                    : "it is not true or false");
+    } else if (warning == WARNING_LABELS && labels_are_list(body->registration.peer.metadata)) {
+        snprintf(out, BODY_WARNING_MAX_BYTES,
+                 "metadata.labels: is a list, so proxies get no labels from it. Use an object, "
+                 "such as {\"traefik.enable\":\"true\"}.");
     } else if (warning == WARNING_CHECK_ADDRESS && body->is_checked_on_bridge) {
         snprintf(out, BODY_WARNING_MAX_BYTES,
                  "check: the node checks the container at %s, so no other node can take over. To "

@@ -19,11 +19,16 @@ static void table_release(void)
 
 TestSuite(known_table, .fini = table_release);
 
-static void observe(const char *name, uint64_t after_s)
+static void observe_since(const char *name, uint64_t registered_s, uint64_t after_s)
 {
     (void)known_table_observe(
-        &table, span_of_text(name),
+        &table, span_of_text(name), (START_S + registered_s) * 1000,
         (struct gossip_time){.mono_ms = after_s * 1000, .wall_ms = (START_S + after_s) * 1000});
+}
+
+static void observe(const char *name, uint64_t after_s)
+{
+    observe_since(name, 0, after_s);
 }
 
 /* Returns -1 if the name is not known. */
@@ -55,6 +60,37 @@ Test(known_table, only_a_service_that_runs_for_an_hour_is_expected)
         cr_assert_eq(expected("hourly", s), 0);
     }
     cr_assert_eq(table.count, 2);
+}
+
+Test(known_table, frequent_short_job_is_never_expected)
+{
+    for (uint64_t period_s = 60; period_s <= 900; period_s += 60)
+        for (uint64_t s = 0; s <= 3 * UINT64_C(3600); s += period_s) {
+            const char *name = numbered("job", (int)period_s);
+            observe_since(name, s, s);
+            cr_assert_eq(expected(name, s), 0);
+        }
+}
+
+Test(known_table, service_with_a_few_restarts_is_expected)
+{
+    for (uint64_t s = 0; s <= 3600; s += 30)
+        if (s % 900 < 720)
+            observe_since("web", s - s % 900, s);
+    cr_assert_eq(expected("web", 3600), 1);
+}
+
+Test(known_table, node_that_joins_late_tells_a_job_from_a_service)
+{
+    struct known_entry job = {.name = "job", .until_s = START_S + 3600},
+                       web = {.name = "web", .until_s = START_S + 3600};
+    cr_assert(known_table_merge(&table, &job, START_S) && known_table_merge(&table, &web, START_S));
+    for (uint64_t s = 3300; s <= 3600; s += 300) {
+        observe_since("job", s, s);
+        observe("web", s);
+    }
+    cr_assert_eq(expected("job", 3600), 0);
+    cr_assert_eq(expected("web", 3600), 1);
 }
 
 Test(known_table, retirement_blocks_older_entries_for_30_days)

@@ -55,3 +55,78 @@ Test(machine, maintenance_covers_any_number_of_addresses)
     cr_expect(is_covered(lone, "172.21.7.7"));
     cr_expect_not(is_covered(lone, "172.20.9.249"));
 }
+
+/* --- A machine whose node does not return --- */
+
+#define HOST "192.0.2.77"
+enum { OLD, NEW, PORT = 4747 };
+
+static void node_announce(struct cast *cast, size_t actor, uint16_t port, bool is_on)
+{
+    struct alive alive = sample_alive(&cast->actors[actor].pair);
+
+    alive.epoch = CAST_EPOCH + actor;
+    alive.incarnation = ++cast->actors[actor].incarnation;
+    alive.name = span_of_text(actor == OLD ? "old" : "new");
+    alive.addresses[0] = (struct addr){ADDR_IPV4, {192, 0, 2, 77}, port};
+    alive.is_in_maintenance = is_on;
+    alive.oldest = 1;
+    cast_give(cast, statement_of_alive(&alive, &cast->actors[actor].pair, &cast->scope));
+}
+
+static bool stays_covered(struct cast *cast)
+{
+    struct health health;
+
+    cast_run(cast, 10);
+    struct record record = lone_record(cast, HOST);
+    return health_read(&record, &health) && health.report.is_in_maintenance;
+}
+
+static struct cast *machine_abandon(void)
+{
+    struct cast *cast = cast_new(NULL, 2, 0);
+
+    lone_run_for(cast, 10000);
+    cr_assert_not(is_covered(cast, HOST));
+    node_announce(cast, OLD, PORT, true);
+    cast_set_state(cast, OLD, MEMBER_DEAD);
+    cr_assert(stays_covered(cast));
+    return cast;
+}
+
+static void old_forget(struct cast *cast)
+{
+    cr_assert(gossip_forget(cast->core, cast->now, cast->actors[OLD].tag, CAST_EPOCH));
+}
+
+Test(machine, replacement_ends_maintenance_for_good)
+{
+    struct cast *cast = machine_abandon();
+
+    node_announce(cast, NEW, PORT, false);
+    cr_assert_not(stays_covered(cast));
+    cast_set_state(cast, NEW, MEMBER_DEAD);
+    cr_assert_not(stays_covered(cast));
+}
+
+Test(machine, replacement_in_maintenance_takes_it_over)
+{
+    struct cast *cast = machine_abandon();
+
+    node_announce(cast, NEW, PORT, true);
+    cr_assert(stays_covered(cast));
+    cr_assert_eq(lone_record(cast, HOST).machine, cast->actors[NEW].tag);
+    node_announce(cast, NEW, PORT, false);
+    cr_assert_not(stays_covered(cast));
+}
+
+Test(machine, node_at_another_port_replaces_only_a_forgotten_one)
+{
+    struct cast *cast = machine_abandon();
+
+    node_announce(cast, NEW, PORT + 1, false);
+    cr_assert(stays_covered(cast));
+    old_forget(cast);
+    cr_assert_not(stays_covered(cast));
+}

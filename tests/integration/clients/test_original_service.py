@@ -98,3 +98,17 @@ def test_heartbeat_under_a_stage_revives_only_plain_expired_peers(cluster: Clust
 def test_documented_refusals(nodes: list[Node], fields: dict[str, Any], status: int) -> None:
     body = {"peer_id": "p", "address": "192.0.2.1", "port": 1, **fields}
     assert nodes[0].post("/dev/register", body).status_code == status
+
+
+def test_revival_gets_a_warning_and_can_be_turned_off(cluster: Cluster) -> None:
+    usual, strict = cluster.add("usual"), cluster.add("strict", ["--revive-expired", "off"])
+    cluster.wait_all_alive()
+    assert strict.register("p", address="192.0.2.9", ttl_seconds=10).ok
+    wait_until(usual.peers, 10, "it is listed")
+    cluster.wait_everywhere(lambda node: not node.peers(), 40, "it has expired")
+    refused, first, second = (
+        node.post("/prod/heartbeat", {"peer_id": "p"}) for node in (strict, usual, usual)
+    )
+    assert refused.status_code == 404 and first.json().keys() == second.json().keys()
+    assert "192.0.2.9" in first.headers["X-Aurora-Warning"]
+    assert "X-Aurora-Warning" not in second.headers

@@ -116,3 +116,21 @@ def test_log_names_the_token_that_made_a_change(cluster, tmp_path):
     wait_until(lambda: node.said("peer.weight"), 5, "the log")
     lines = node.said("peer.weight") + node.said("peer.maintenance")
     assert len(lines) == 3 and all("db-deploy" in line for line in lines)
+
+
+def test_full_list_admits_the_first_loss_of_a_known_service(node):
+    def lose(peer_id, name):
+        body = {"peer_id": peer_id, "archetypes": [name], "port": 0, "exit": "crashed"}
+        assert node.post("/v1/losses", body).ok
+
+    def lost(name):
+        return node.get(f"/v1/services/{name}").json().get("lost", 0)
+
+    assert node.session.put(node.url("/v1/services/pay"), json={"expected": 1}).ok
+    for i in range(1001):
+        lose(f"job-{i}", f"job-{i}")
+    for peer_id in "pay-1", "pay-2":
+        lose(peer_id, "pay")
+    wait_until(lambda: lost("pay"), 15, "the loss")
+    assert [lost(name) for name in ("pay", "job-0", "job-1000")] == [1, 1, 0]
+    assert 'aurora_service_down{archetype="pay"} 1' in node.get("/metrics").text

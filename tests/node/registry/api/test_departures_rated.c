@@ -32,7 +32,7 @@ static void node_start(uint64_t wall_ms)
 
     store = store_open(folder, wall_ms, error);
     cr_assert_not_null(store, "%s", error);
-    departures = departures_new(&view);
+    departures = departures_new(&view, NULL);
     departures_open(departures, store, loop);
     cr_assert(store_start(store));
 }
