@@ -25,7 +25,7 @@
 #define DOUBT_MS 10000
 /* A node may have crashed this long before the time that the others estimate for it. */
 #define CRASH_NOTICE_MS 2000
-/* A closed or silent port often recovers soon, so its check is repeated early, but not for ever. */
+/* A check that cannot connect often passes soon, so it is repeated early, but not for ever. */
 #define REPEAT_MS   1000
 #define REPEATS_MAX 60
 /* A lower status may depend on who sends the request, and with which Host header. */
@@ -554,6 +554,8 @@ uint64_t check_on_result(struct gossip *g, struct check *check, struct checked_p
      */
     if (outcome == CHECK_SUCCESSOR && it->health.sight != SEEN_REPLACED)
         it->record.seq = conflict_automatic_seq(g, it->record.seq);
+    /* The server may still be working on the request, so an early run would add to its load. */
+    bool is_hung = run->has_connected && run->result == SEEN_SILENT;
     switch (transitions[check->role][outcome]) {
     case PUBLISH: check_publish(g, check, it, result, counts, run->listener); break;
     case ADOPT: check_adopt(g, check, it, result, counts); break;
@@ -565,11 +567,11 @@ uint64_t check_on_result(struct gossip *g, struct check *check, struct checked_p
         break;
     case RETRY:
         observe_standby_failure(g, it->peer, &it->health);
-        if (++check->failed_trials == 1) /* the first trial has only a short time to connect */
+        if (++check->failed_trials == 1 && !is_hung) /* the first has little time to connect */
             return TURN_MS;
         break;
     }
-    return check_next_ms(g, check, it, run, is_busy);
+    return is_hung ? check->due_ms - g->now.mono_ms : check_next_ms(g, check, it, run, is_busy);
 }
 
 void check_on_delay(struct gossip *g, struct check *check, const struct checked_peer *it)

@@ -276,7 +276,28 @@ Test(recovery, closed_port_is_checked_every_second_for_a_minute)
     cr_assert_eq(service_check_count(web) - count, 6);
 }
 
-Test(recovery, hung_service_returns_within_a_timeout_and_a_second)
+Test(recovery, hung_service_is_checked_once_per_interval_by_each_node)
+{
+    boot(3);
+    struct service *web = settled_service(START(.node = 1, .interval_s = 30));
+    service_set_state(web, SERVICE_HUNG);
+    wait_for(web, CHOICE_FAILING);
+    uint64_t count = service_check_count(web);
+    cluster_run_for(c, 29000);
+    cr_assert_eq(service_check_count(web) - count, 2, "only the second opinions");
+}
+
+Test(recovery, silent_host_returns_within_a_timeout_and_a_second)
+{
+    boot(1);
+    struct service *web = settled_service(START(.binding = BIND_REMOTE, .interval_s = 30));
+    stop_until_noticed(web);
+    cluster_run_for(c, 5000);
+    service_set_state(web, SERVICE_WORKING);
+    cr_assert_leq(wait_for(web, CHOICE_GOOD), 3100);
+}
+
+Test(recovery, hung_service_returns_within_a_timeout_and_an_interval)
 {
     for (uint64_t hung_ms = 10000; hung_ms < 17000; hung_ms += 700) {
         boot(3);
@@ -284,7 +305,7 @@ Test(recovery, hung_service_returns_within_a_timeout_and_a_second)
         service_set_state(web, SERVICE_HUNG);
         cluster_run_for(c, hung_ms);
         service_set_state(web, SERVICE_WORKING);
-        cr_assert_leq(wait_for(web, CHOICE_GOOD), 3100);
+        cr_assert_leq(wait_for(web, CHOICE_GOOD), 7100);
     }
 }
 
