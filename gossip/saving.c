@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "gossip/lease/copies.h"
 #include "gossip/state.h"
 
 /* Drift between the two clocks that is ignored. NTP may slew a clock by up to 1.8 s per hour. */
@@ -233,9 +234,10 @@ static struct save_change checkpoint(struct saving *saving, const struct gossip_
     bool is_lazy = set_ms == 0 && event->mono_ms < saving->sync_due_ms;
     if (!is_lazy)
         saving->sync_due_ms = event->mono_ms + SYNC_INTERVAL_MS;
-    if (event->status->converged && !saving->was_converged)
+    bool is_converged = event->status->converged && !copies_are_held(saving->gossip);
+    if (is_converged && !saving->was_converged)
         end_hold(saving, NULL);
-    saving->was_converged |= event->status->converged;
+    saving->was_converged |= is_converged;
     return (struct save_change){.kind = SAVE_CHECKPOINT,
                                 .file = SAVE_ORPHANS,
                                 .wall_ms = event->wall_ms,

@@ -7,6 +7,8 @@
 #include "gossip/core/core.h"
 #include "gossip/lease/saved_peer.h"
 #include "gossip/membership/members.h"
+#include "gossip/membership/own.h"
+#include "gossip/membership/rejoin.h"
 #include "gossip/records/conflict.h"
 #include "gossip/records/sync.h"
 #include "gossip/wire/health_data.h"
@@ -17,8 +19,12 @@
 #define SIGNATURE_COST 16
 /* Pause between two passes over the copies, in which another node's records can arrive. */
 #define PASS_PAUSE_MS 200
+/* After its decision on old copies, a node announces its stop time until the others have made
+ * theirs, and have restored their copies. */
+#define ANNOUNCE_MS 60000
 
 enum copy_state {
+    COPY_HELD,
     COPY_PENDING,
     COPY_SIGNED,
     /* Our lease is no longer needed. It stays for another pass, until all nodes have the winner. */
@@ -31,6 +37,7 @@ struct copy {
     uint32_t len;
     enum copy_state state;
     int64_t heartbeat_ms, stopped_ms; /* see struct saved_peer */
+    bool is_newest;
 };
 
 struct copies {
@@ -40,8 +47,9 @@ struct copies {
     struct buffer all; /* array of struct copy, oldest first; a peer can have several */
     struct refs by_id; /* maps a peer_id to indexes in `all`, plus 1 */
     size_t counts[COPY_DONE + 1];
-    size_t next;          /* number of copies that the current pass has yet to visit */
-    unsigned idle_passes; /* passes since another node last supplied a record */
+    size_t next;                /* number of copies that the current pass has yet to visit */
+    unsigned idle_passes;       /* passes since another node last supplied a record */
+    uint64_t announce_until_ms; /* see ANNOUNCE_MS; otherwise 0 */
 };
 
 static struct copy *copy_at(const struct copies *copies, size_t index)
@@ -54,6 +62,13 @@ static uint64_t copy_hash(const struct gossip *g, struct span peer_id)
     return hash_short(peer_id.data, peer_id.len, g->registry->hash_key);
 }
 
+static void copy_set_state(struct copies *copies, struct copy *copy, enum copy_state state)
+{
+    copies->counts[copy->state]--;
+    copies->counts[state]++;
+    copy->state = state;
+}
+
 void copies_add(struct gossip *g, struct span record, const struct saved_peer *saved)
 {
     struct copies *copies = g->leases->copies;
@@ -62,11 +77,18 @@ void copies_add(struct gossip *g, struct span record, const struct saved_peer *s
         buffer_init(&copies->bytes, SIZE_MAX);
         buffer_init(&copies->all, SIZE_MAX);
     }
-    struct copy copy = {copies->bytes.len, (uint32_t)record.len, COPY_PENDING, saved->heartbeat_ms,
-                        saved->renewed_by_ms};
+    struct copy copy = {.at = copies->bytes.len,
+                        .len = (uint32_t)record.len,
+                        .heartbeat_ms = saved->heartbeat_ms,
+                        .stopped_ms = saved->renewed_by_ms};
+    uint64_t stopped_wall_ms = lease_wall_ms(g, copy.stopped_ms);
+    copy.state = saved_peer_is_old(g, saved) ? COPY_HELD : COPY_PENDING;
+    if (copy.state == COPY_HELD && stopped_wall_ms > g->members->own_stopped_wall_ms)
+        own_announce_stop_time(g, stopped_wall_ms);
     buffer_add_span(&copies->bytes, record);
     buffer_add(&copies->all, &copy, sizeof copy);
-    copies->next = ++copies->counts[COPY_PENDING];
+    copies->counts[copy.state]++;
+    copies->next = copies->by_id.count + 1;
     refs_add(&copies->by_id, copy_hash(g, statement_peer_id_of(record)), (uint32_t)copies->next);
 }
 
@@ -86,6 +108,11 @@ void copies_free(struct gossip *g)
 bool copies_are_pending(const struct gossip *g)
 {
     return g->leases->copies != NULL && g->leases->copies->counts[COPY_PENDING] > 0;
+}
+
+bool copies_are_held(const struct gossip *g)
+{
+    return g->leases->copies != NULL && g->leases->copies->counts[COPY_HELD] > 0;
 }
 
 /* --- One copy --- */
@@ -148,15 +175,18 @@ static enum copy_state copy_next_state(struct gossip *g, const struct copy *copy
 {
     struct saved_peer saved = {.heartbeat_ms = copy->heartbeat_ms,
                                .renewed_by_ms = copy->stopped_ms,
-                               .found_ms = (int64_t)g->now.mono_ms};
+                               .found_ms = (int64_t)g->now.mono_ms,
+                               .is_newest = copy->is_newest};
     const struct record *record = &saved.record;
+    if (copy->state == COPY_HELD)
+        return COPY_HELD;
     if (copy->state == COPY_DONE ||
         !statement_read_record(span_of(g->leases->copies->bytes.data + copy->at, copy->len),
                                &saved.record))
         return COPY_DONE;
     const struct peer *peer = registry_peer(g, record->peer.peer_id);
     struct lease *lease = peer == NULL ? NULL : peer_lease(g, peer);
-    bool is_current = saved_peer_is_current(g, &saved);
+    bool is_current = !saved_peer_lacks_witness(g, &saved) && saved_peer_is_current(g, &saved);
     if (is_current)
         copies_merge_reports(g, peer, record);
     bool is_lost = is_current && copy_is_lost(g, peer, record, copy->state != COPY_PENDING);
@@ -181,9 +211,7 @@ static void copy_advance(struct gossip *g, struct copy *copy, bool may_sign)
 {
     struct copies *copies = g->leases->copies;
     enum copy_state before = copy->state;
-    copy->state = copy_next_state(g, copy, may_sign && !g->is_leaving);
-    copies->counts[before]--;
-    copies->counts[copy->state]++;
+    copy_set_state(copies, copy, copy_next_state(g, copy, may_sign && !g->is_leaving));
     if (before == COPY_PENDING && copy->state == COPY_DONE && !may_sign)
         copies->idle_passes = 0;
     if (before == COPY_PENDING && !copies_are_pending(g))
@@ -204,11 +232,34 @@ static unsigned passes_to_wait(const struct gossip *g)
     return passes;
 }
 
+static void copies_decide_held(struct gossip *g, struct copies *copies)
+{
+    if (copies->announce_until_ms != 0 && g->now.mono_ms >= copies->announce_until_ms) {
+        copies->announce_until_ms = 0;
+        own_announce_stop_time(g, 0);
+    }
+    enum stop_order order = copies_are_held(g) ? rejoin_stop_order(g) : STOP_UNKNOWN;
+    if (order == STOP_UNKNOWN)
+        return;
+    for (size_t i = 0; i < copies->by_id.count; i++) {
+        struct copy *copy = copy_at(copies, i);
+        if (copy->state != COPY_HELD)
+            continue;
+        copy->is_newest = order == STOP_LAST;
+        copy_set_state(copies, copy, copy->is_newest ? COPY_PENDING : COPY_DONE);
+    }
+    copies->idle_passes = 0;
+    copies->announce_until_ms = g->now.mono_ms + ANNOUNCE_MS;
+}
+
 void copies_step(struct gossip *g)
 {
     struct copies *copies = g->leases->copies;
     if (copies == NULL)
         return;
+    copies_decide_held(g, copies);
+    if (copies->counts[COPY_HELD] + copies->counts[COPY_DONE] == copies->by_id.count)
+        copies->next = 0;
     bool may_sign = copies->idle_passes >= passes_to_wait(g);
     for (uint64_t work = 0; work < STEP_BUDGET && copies->next > 0; work++) {
         uint64_t version = g->registry->own->applied;
@@ -223,7 +274,7 @@ void copies_step(struct gossip *g)
         pause_ms = copies_are_pending(g) ? PASS_PAUSE_MS : MOVED_DELAY_MS;
     }
     timer_set(&g->timers, &copies->timer, TIMER_COPIES, g->now.mono_ms + pause_ms);
-    if (copies->counts[COPY_DONE] == copies->by_id.count)
+    if (copies->counts[COPY_DONE] == copies->by_id.count && copies->announce_until_ms == 0)
         copies_free(g);
 }
 

@@ -3,7 +3,10 @@
  *
  * Every node saves the records that it shows. Usually the cluster has the record or knows of its
  * end, and the copy is dropped. Otherwise, one node restores it as a standby lease (saved_peer.h),
- * and withdraws that if the home node turns up after all. */
+ * and withdraws that if the home node turns up after all.
+ *
+ * A copy is old if it has outlived every deregistration that could refute it. Such copies are held
+ * until another member is reached, and only the node that stopped last restores them. */
 #pragma once
 
 #include <stdbool.h>
@@ -30,3 +33,5 @@ bool copies_has_lost_reports(const struct gossip *, const struct peer *,
 void copies_merge_reports(struct gossip *, const struct peer *, const struct record *saved);
 /* Returns true while this node may have a saved peer that it should list, but does not. */
 bool copies_are_pending(const struct gossip *);
+/* Returns true while old copies wait for another member, and must stay on disk. */
+bool copies_are_held(const struct gossip *);

@@ -317,7 +317,7 @@ static void reissue_one(struct gossip *g, struct restored_lease *lease)
         report_superseded(g, lease);
     else if (!saved_peer_restore(
                  g, &(struct saved_peer){*record, lease->heartbeat_ms, lease->renewed_by_ms,
-                                         g->leases->restored->since_ms, lease->spent_ms}))
+                                         g->leases->restored->since_ms, lease->spent_ms, false}))
         keep_expiry(g, lease, record);
     restored_remove(g, lease);
 }

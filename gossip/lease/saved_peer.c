@@ -2,6 +2,7 @@
 /* saved_peer.c - restores a peer from before a restart, whichever node was its home */
 #include "gossip/lease/saved_peer.h"
 
+#include "gossip/membership/members.h"
 #include "gossip/membership/rejoin.h"
 #include "gossip/records/conflict.h"
 #include "gossip/records/sync.h"
@@ -91,6 +92,18 @@ static bool has_live_check(const struct gossip *g, const struct health *health)
            health->sight != SEEN_REPLACED;
 }
 
+bool saved_peer_is_old(const struct gossip *g, const struct saved_peer *saved)
+{
+    return saved_left_ms(g, saved) <= 0 &&
+           (int64_t)g->now.mono_ms - saved->renewed_by_ms >= PEER_TTL_MAX_S * INT64_C(1000);
+}
+
+bool saved_peer_lacks_witness(const struct gossip *g, const struct saved_peer *saved)
+{
+    return saved_peer_is_old(g, saved) && !saved->is_newest &&
+           g->members->counts[MEMBER_ALIVE] == 1;
+}
+
 /* A member that has run since before this node stopped knows whether the peer still exists. If all
  * have restarted since, they have handed that knowledge on, unless they started with this node.
  * Clocks may differ, so the first node to sync after a common start trusts its copies anyway. */
@@ -102,7 +115,8 @@ bool saved_peer_is_current(const struct gossip *g, const struct saved_peer *save
             (has_live_check(g, &health) && can_move(g, &saved->record, &health))) &&
            !rejoin_has_member_kept_running(g, lease_wall_ms(g, saved->renewed_by_ms)) &&
            !((g->sync->is_complete || !g->sync->is_first_listed) &&
-             rejoin_has_member_started_apart(g, home_state_grace_ms(g, saved->record.peer.ttl_s)));
+             rejoin_has_member_started_apart(g, home_state_grace_ms(g, saved->record.peer.ttl_s)) &&
+             !saved->is_newest);
 }
 
 /* Returns true if the peer's check gets to decide whether it still exists. If running nodes have
@@ -114,6 +128,9 @@ static bool resumes_check(const struct gossip *g, const struct saved_peer *saved
     const struct record *record = &saved->record;
     const struct peer *peer = registry_peer(g, record->peer.peer_id);
     if (!has_live_check(g, health))
+        return false;
+    bool was_copy = health_is_paused(health) && record->seq == conflict_standby_seq(record->seq);
+    if (was_copy && saved_peer_lacks_witness(g, saved))
         return false;
     if (record->home != g->tag || health_is_paused(health))
         return can_move(g, record, health) && saved_peer_is_current(g, saved);

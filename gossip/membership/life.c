@@ -61,6 +61,7 @@ struct life *life_read(struct blob *statement)
         .relay = alive.relay,
         .is_in_maintenance = alive.is_in_maintenance,
         .maintenance_reason = alive.maintenance_reason,
+        .stopped_wall_ms = alive.stopped_wall_ms,
         .name = alive.name,
         .zone = alive.zone,
         .marks[MARK_NAME] = mark_hash(alive.name.data, alive.name.len, 0),

@@ -42,6 +42,7 @@ struct life {
     struct span zone;
     bool is_in_maintenance;
     struct span maintenance_reason;
+    uint64_t stopped_wall_ms; /* as in struct alive */
     uint32_t marks[MARK_KINDS];
     /* This incarnation's share of the member table's digest: one value each for ALIVE, DEAD and
      * LEFT. */

@@ -108,6 +108,7 @@ struct members {
     struct cells links; /* memory pool for struct link */
     /* Version at which our log contained all leases from before our last restart. */
     uint64_t own_whole_at;
+    uint64_t own_stopped_wall_ms;       /* as in struct alive */
     enum disk_state own_disk;           /* the state that our last ALIVE announced */
     LIST_HEAD(, member) in_maintenance; /* members whose machines are in maintenance */
     bool lacks_machine; /* one of our records has named an unknown member as such a machine */

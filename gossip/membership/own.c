@@ -47,6 +47,7 @@ static struct life *own_sign(struct gossip *g, uint64_t incarnation, uint64_t ol
         .forget_after_s = g->config.forget_after_s,
         .is_in_maintenance = g->config.maintenance.is_on,
         .maintenance_reason = announced_reason(&g->config),
+        .stopped_wall_ms = g->members->own_stopped_wall_ms,
     };
     for (size_t i = 0; i < alive.address_count; i++)
         alive.addresses[i] = g->config.addresses[i];
@@ -95,6 +96,14 @@ void own_say_whole(struct gossip *g, uint64_t at_version)
 {
     const struct life *life = g->members->self->life;
     g->members->own_whole_at = at_version;
+    if (!g->is_leaving && !g->is_stopped)
+        own_renew(g, life->incarnation + 1, life->oldest);
+}
+
+void own_announce_stop_time(struct gossip *g, uint64_t wall_ms)
+{
+    const struct life *life = g->members->self->life;
+    g->members->own_stopped_wall_ms = wall_ms;
     if (!g->is_leaving && !g->is_stopped)
         own_renew(g, life->incarnation + 1, life->oldest);
 }

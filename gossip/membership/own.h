@@ -18,6 +18,8 @@ void own_write_version(struct gossip *, uint64_t version);
 /* Signs and spreads an ALIVE to announce the log version by which we have re-issued all leases from
  * before our restart (see whole_at in struct alive). */
 void own_say_whole(struct gossip *, uint64_t at_version);
+/* Signs and spreads an ALIVE with this stopped_wall_ms. */
+void own_announce_stop_time(struct gossip *, uint64_t wall_ms);
 /* Signs and spreads a new ALIVE if the disk's state has changed. */
 void own_say_disk(struct gossip *, enum disk_state);
 void own_say_maintenance(struct gossip *, const struct machine_maintenance *);

@@ -37,5 +37,9 @@ bool rejoin_is_seed(const struct gossip *, const struct member *);
 /* Returns true if a saved member has run for the whole time that this node was down. It must
  * have started by `wall_ms`, because this node may have saved it in a run that restored nothing. */
 bool rejoin_has_member_kept_running(const struct gossip *, uint64_t wall_ms);
-/* Returns true if a saved member is alive, and started more than `ms` before or after this node. */
+/* Returns true if a saved member is alive, and started more than `ms` before or after this node.
+ * One that has started with old copies (copies.h) does not count. */
 bool rejoin_has_member_started_apart(const struct gossip *, uint64_t ms);
+/* Compares the stop time that this node announces with those of the live members. */
+enum stop_order { STOP_UNKNOWN, STOP_EARLIER, STOP_LAST };
+enum stop_order rejoin_stop_order(const struct gossip *);

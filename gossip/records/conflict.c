@@ -354,22 +354,27 @@ static struct deletion deletion_over(const struct gossip *g, const struct entry 
     return deletion;
 }
 
+/* A home node that did not respond may be renewing the lease, and one that is cut off may accept
+ * the ticket. A saved check runs again, from a backup or after a crash that is still unnoticed. */
+static bool may_return_late(const struct gossip *g, const struct entry *entry)
+{
+    struct record record;
+    return statement_read_record(blob_span(entry->blob), &record) &&
+           (record.peer.is_permanent ||
+            (g->members->count > 1 && health_data_any_node_renews(&record)) ||
+            (g->members->counts[MEMBER_ALIVE] < g->members->count &&
+             (health_is_node_managed(&record) || record.peer.uses_ticket)));
+}
+
 struct deletion conflict_deregistration(const struct gossip *g, const struct peer *peer,
                                         uint64_t seq, struct span exit)
 {
     const struct entry *winner = peer_winner(g, peer);
     struct deletion deletion = deletion_over(g, winner, seq, DELETE_DEREGISTERED);
-    struct record record;
     deletion.exit = exit;
     if (exit.len > 0)
         deletion.reports = reports_to_pass_on(conflict_reports(g, peer));
-    if (entry_log(g, winner) != g->registry->own) /* the home node did not respond */
-        deletion.ttl_s = PEER_TTL_MAX_S;
-    /* A node that is down may have saved the check, and will run it again however late it is. One
-     * that is cut off may accept the ticket. */
-    if (g->members->counts[MEMBER_ALIVE] < g->members->count &&
-        statement_read_record(blob_span(winner->blob), &record) &&
-        (health_is_node_managed(&record) || record.peer.uses_ticket))
+    if (entry_log(g, winner) != g->registry->own || may_return_late(g, winner))
         deletion.ttl_s = PEER_TTL_MAX_S;
     return deletion;
 }

@@ -38,6 +38,12 @@ bool health_data_never_expires(const struct record *record)
            health.check == CHECK_OWN && health.sight != SEEN_REPLACED;
 }
 
+bool health_data_any_node_renews(const struct record *record)
+{
+    struct health health = health_in(record);
+    return health_check_can_move(record, &health) && !record->peer.placement.is_connected;
+}
+
 bool health_data_is_taken_over(const struct record *record)
 {
     return health_in(record).check == CHECK_TAKEN_OVER;

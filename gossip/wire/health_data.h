@@ -18,6 +18,8 @@ bool health_data_is_static(const struct record *);
 /* Returns true if the record is a permanent peer's, at the node that has accepted its check, and no
  * successor has replaced it. That node keeps the lease, whatever the others have seen meanwhile. */
 bool health_data_never_expires(const struct record *);
+/* Returns true if any node's check can keep the peer alive without its client. */
+bool health_data_any_node_renews(const struct record *);
 /* Returns true if the record's home node runs its paused check anyway. */
 bool health_data_is_taken_over(const struct record *);
 /* Returns true if the node `tag` has accepted a client's check of loopback without saying that the

@@ -92,10 +92,11 @@ struct blob *statement_of_alive(const struct alive *alive, const struct key_pair
     const uint64_t last[] = {alive->whole_at, alive->relay,          alive->disk,
                              alive->is_open,  alive->forget_after_s, alive->disabled};
     uint32_t last_count = sizeof last / sizeof last[0];
-    while (last_count > 0 && last[last_count - 1] == 0 && !alive->is_in_maintenance)
+    uint32_t tail_count = alive->stopped_wall_ms != 0 ? 2 : alive->is_in_maintenance;
+    while (last_count > 0 && last[last_count - 1] == 0 && tail_count == 0)
         last_count--;
     assert(alive->oldest > 0 || last_count == 0);
-    uint32_t count = alive->oldest == 0 ? 9 : 11 + last_count + alive->is_in_maintenance;
+    uint32_t count = alive->oldest == 0 ? 9 : 11 + last_count + tail_count;
     struct wire_writer *writer = draft_begin(&draft, STATEMENT_ALIVE, count);
     put_key(writer, &alive->id);
     wire_put_uint(writer, alive->epoch);
@@ -113,6 +114,10 @@ struct blob *statement_of_alive(const struct alive *alive, const struct key_pair
         wire_put_uint(writer, last[i]);
     if (alive->is_in_maintenance)
         wire_put_text(writer, alive->maintenance_reason);
+    else if (tail_count > 0)
+        wire_put_nil(writer);
+    if (alive->stopped_wall_ms != 0)
+        wire_put_uint(writer, alive->stopped_wall_ms);
     return draft_sign(&draft, pair, scope);
 }
 

@@ -187,7 +187,10 @@ static void read_versions(struct body *body, struct alive *alive)
     alive->forget_after_s = next.is_bad || forget_s > UINT32_MAX ? 0 : (uint32_t)forget_s;
     uint64_t disabled = body->unknown > 4 ? cursor_uint(&next) : 0;
     alive->disabled = next.is_bad ? 0 : (uint16_t)disabled;
-    alive->is_in_maintenance = body->unknown > 5 && read_reason(&next, &alive->maintenance_reason);
+    alive->is_in_maintenance =
+        body->unknown > 5 && !cursor_nil(&next) && read_reason(&next, &alive->maintenance_reason);
+    uint64_t stopped_wall_ms = body->unknown > 6 ? cursor_uint(&next) : 0;
+    alive->stopped_wall_ms = next.is_bad ? 0 : stopped_wall_ms;
 }
 
 bool statement_read_alive(struct span bytes, struct alive *alive)
