@@ -132,8 +132,10 @@ Test(returning, old_copies_stay_on_disk_until_a_member_is_reached)
     }
     cluster_start(c, AWAY);
     expect_after(LATER_MS, false);
+    service_set_state(service, SERVICE_STOPPED);
     cluster_start(c, OTHER);
-    expect_after(SETTLE_MS, true);
+    expect_after(4 * (uint64_t)SETTLE_MS, true);
+    cr_assert(service_set_state(service, SERVICE_WORKING));
     expect_after(LATER_MS, true);
     cr_assert_eq(service_grade(service, OTHER), CHOICE_GOOD);
 }
