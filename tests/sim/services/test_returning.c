@@ -132,12 +132,22 @@ Test(returning, old_copies_stay_on_disk_until_a_member_is_reached)
     }
     cluster_start(c, AWAY);
     expect_after(LATER_MS, false);
-    service_set_state(service, SERVICE_STOPPED);
     cluster_start(c, OTHER);
-    expect_after(4 * (uint64_t)SETTLE_MS, true);
-    cr_assert(service_set_state(service, SERVICE_WORKING));
+    expect_after(SETTLE_MS, true);
     expect_after(LATER_MS, true);
     cr_assert_eq(service_grade(service, OTHER), CHOICE_GOOD);
+}
+
+Test(returning, old_copy_gets_a_whole_ttl_although_the_nodes_start_apart)
+{
+    struct service *service = boot(BIND_ANY, false);
+
+    stop_all_for(LONG_MS);
+    service_set_state(service, SERVICE_STOPPED);
+    cluster_start(c, AWAY);
+    cluster_run_for(c, LATER_MS);
+    cluster_start(c, OTHER);
+    expect_after(4 * (uint64_t)SETTLE_MS, true);
 }
 
 Test(returning, member_with_old_copies_does_not_outdate_recent_ones)
