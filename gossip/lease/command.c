@@ -71,14 +71,31 @@ static struct origin *origin_find(const struct gossip *g, uint64_t tag)
     return origin;
 }
 
+/* Frees the entries of forgotten members, which pile up where nodes are often replaced. */
+static void origins_trim(struct gossip *g)
+{
+    for (struct origin **at = &g->forwards->first_origin, *origin; (origin = *at) != NULL;) {
+        if (members_find(g, origin->tag) != NULL) {
+            at = &origin->next;
+            continue;
+        }
+        *at = origin->next;
+        table_remove(&g->forwards->origins, origin->tag, origin);
+        g->forwards->origin_count--;
+        mem_free(origin);
+    }
+}
+
 /* Returns the entry that shows which of a node's commands were carried out, and creates it if
- * necessary. Returns NULL if there are already entries for MEMBERS_MAX nodes. */
+ * necessary. Returns NULL if the table is full. */
 static struct origin *origin_make(struct gossip *g, uint64_t tag)
 {
     struct origin *origin = origin_find(g, tag);
     if (origin != NULL)
         return origin;
-    if (g->forwards->origin_count >= MEMBERS_MAX)
+    if (g->forwards->origin_count >= g->config.origins_max)
+        origins_trim(g);
+    if (g->forwards->origin_count >= g->config.origins_max)
         return NULL;
     origin = mem_alloc(sizeof *origin);
     origin->tag = tag;

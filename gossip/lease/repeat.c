@@ -221,6 +221,8 @@ bool repeat_report(struct gossip *g, const struct gossip_command *command)
     if (peer == NULL || !peer_is_visible(g, peer) || lease_admit(g, command) != RESULT_OK)
         return false;
     statement_record_of(peer_winner(g, peer)->blob, &record);
+    if (record.machine != 0 && report->change.maintenance == MAINTENANCE_OFF)
+        return false; /* this may end the maintenance of a forgotten machine */
     struct health_report values = reports_of_record(&record).values;
     health_change_apply(&report->change, &values);
     if (!reports_match(&record, &values) || conflict_has_newer_reports(g, peer, &record) ||

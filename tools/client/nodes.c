@@ -208,9 +208,11 @@ void nodes_advise(const struct nodes *nodes)
                    nodes->missed);
     else if (is_service)
         output_say("the node on this machine is not running; see `systemctl status aurora`");
-    else if (nodes->missed != NULL)
+    else if (nodes->missed != NULL) {
+        auto_free char *quoted = memory_shell_word(nodes->missed);
         output_say("your node is not running; start it with: aurora-node --config %s/node.conf",
-                   nodes->missed);
+                   quoted);
+    }
     output_say("to use a different node, pass its HTTP address with --node URL or set AURORA_NODE");
 }
 

@@ -121,6 +121,22 @@ Test(machine, replacement_in_maintenance_takes_it_over)
     cr_assert_not(stays_covered(cast));
 }
 
+Test(machine, report_ends_maintenance_only_once_the_node_is_forgotten)
+{
+    struct cast *cast = machine_abandon();
+    struct gossip_command off = {.kind = GOSSIP_TELL_HOME,
+                                 .to_home = {.kind = COMMAND_REPORT,
+                                             .peer_id = span_of_text(HOST),
+                                             .change.maintenance = MAINTENANCE_OFF}};
+
+    gossip_command(cast->core, cast->now, &(struct gossip_command *){&off}, 1);
+    cr_assert(stays_covered(cast));
+    old_forget(cast);
+    cr_assert(stays_covered(cast));
+    gossip_command(cast->core, cast->now, &(struct gossip_command *){&off}, 1);
+    cr_assert_not(stays_covered(cast));
+}
+
 Test(machine, node_at_another_port_replaces_only_a_forgotten_one)
 {
     struct cast *cast = machine_abandon();

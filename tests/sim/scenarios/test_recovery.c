@@ -153,6 +153,22 @@ Test(recovery, repeated_report_waits_only_if_another_node_can_refuse_it)
 
 /* --- Other full tables --- */
 
+Test(recovery, tiny_pools_accept_commands_from_the_successor_of_a_forgotten_node)
+{
+    struct gossip_config config = tiny_pools();
+
+    config.old_member_forget_ms = 60000;
+    struct cluster *c = scene_boot(&(struct cluster_options){.config = &config});
+    cr_assert_eq(cluster_register_ttl(c, 0, "p", 3600), RESULT_OK);
+    cr_assert(scene_settles(c, 5000));
+    cr_assert_eq(cluster_heartbeat(c, 1, "p"), RESULT_OK);
+    cluster_leave(c, 1);
+    cluster_run_for(c, 300000);
+    cr_assert_eq(cluster_sees_member(c, 0, 1), MEMBER_FORGOTTEN);
+    cr_assert_eq(cluster_heartbeat(c, 2, "p"), RESULT_OK);
+    cr_assert_eq(cluster_peer_home(c, 2, "p"), 0);
+}
+
 Test(recovery, tiny_pools_deliver_to_groups_that_do_not_fit)
 {
     struct gossip_config config = tiny_pools();
