@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-/* test_recovery.c - scripted faults that random runs rarely produce */
+/* test_convergence.c - scripted faults that random runs rarely produce */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
 #include "tests/scenario/scene.h"
 
-TestSuite(recovery, .fini = scene_end);
+TestSuite(convergence, .fini = scene_end);
 
 enum { NODE_COUNT = 8, TTL_S = 20, RECOVERY_MS = 15000 };
 
@@ -27,7 +27,7 @@ static void expect_recovery(struct cluster *c)
 }
 
 /* Each side drops the other's peers. No log changes afterwards, so all digests are equal. */
-Test(recovery, tiny_pools_repair_every_log_after_a_partition)
+Test(convergence, tiny_pools_repair_every_log_after_a_partition)
 {
     struct gossip_config config = tiny_pools();
     char id[16];
@@ -49,7 +49,7 @@ Test(recovery, tiny_pools_repair_every_log_after_a_partition)
     }
 }
 
-Test(recovery, tiny_pools_deliver_a_burst_over_a_lossy_network)
+Test(convergence, tiny_pools_deliver_a_burst_over_a_lossy_network)
 {
     struct gossip_config config = tiny_pools();
     struct cluster *c = scene_boot(&(struct cluster_options){
@@ -66,7 +66,7 @@ Test(recovery, tiny_pools_deliver_a_burst_over_a_lossy_network)
 }
 
 /* While node 2 is away, node 0 replaces a lasting deletion with a short one, and forgets that. */
-Test(recovery, deletion_that_its_home_has_forgotten_does_not_split_the_views)
+Test(convergence, deletion_that_its_home_has_forgotten_does_not_split_the_views)
 {
     struct gossip_config config = {0};
 
@@ -120,7 +120,7 @@ static struct cluster *peer_in_maintenance(void)
     return c;
 }
 
-Test(recovery, report_that_the_home_refuses_is_not_acknowledged)
+Test(convergence, report_that_the_home_refuses_is_not_acknowledged)
 {
     struct cluster *c = peer_in_maintenance();
 
@@ -132,7 +132,7 @@ Test(recovery, report_that_the_home_refuses_is_not_acknowledged)
     cr_assert_eq(cluster_answer(c, request).result, RESULT_FORBIDDEN);
 }
 
-Test(recovery, repeated_report_waits_only_if_another_node_can_refuse_it)
+Test(convergence, repeated_report_waits_only_if_another_node_can_refuse_it)
 {
     struct cluster *c = peer_in_maintenance();
     struct permit limited[] = {admin, admin, admin};
@@ -153,7 +153,7 @@ Test(recovery, repeated_report_waits_only_if_another_node_can_refuse_it)
 
 /* --- Other full tables --- */
 
-Test(recovery, tiny_pools_accept_commands_from_the_successor_of_a_forgotten_node)
+Test(convergence, tiny_pools_accept_commands_from_the_successor_of_a_forgotten_node)
 {
     struct gossip_config config = tiny_pools();
 
@@ -169,7 +169,7 @@ Test(recovery, tiny_pools_accept_commands_from_the_successor_of_a_forgotten_node
     cr_assert_eq(cluster_peer_home(c, 2, "p"), 0);
 }
 
-Test(recovery, tiny_pools_deliver_to_groups_that_do_not_fit)
+Test(convergence, tiny_pools_deliver_to_groups_that_do_not_fit)
 {
     struct gossip_config config = tiny_pools();
     struct cluster *c = scene_boot(&(struct cluster_options){.config = &config});
