@@ -51,6 +51,9 @@ int replay_page_main(const struct cli *cli)
         return cli_error("--nodes cannot be used with a URL: the /sim page always has %d nodes",
                          PAGE_NODES),
                EXIT_USAGE;
+    if (cli->settings.is_given[SET_SCHEDULE])
+        return cli_error("--schedule cannot be used with a URL, which has its own faults"),
+               EXIT_USAGE;
     if (cli->minutes * 60000 > (double)PAGE_MS_MAX)
         return cli_error(
                    "--minutes is too large: a run from the /sim page can last at most one day"),

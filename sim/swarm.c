@@ -40,6 +40,7 @@ struct totals {
 struct swarm {
     const struct cli *cli;
     double minutes;
+    enum fault_schedule schedule;
     uint64_t first;    /* seed of the first world */
     const char *trace; /* file to append the trace to, or NULL */
     struct batch batch;
@@ -52,6 +53,7 @@ static void swarm_init(struct swarm *swarm, const struct cli *cli, const char *n
     *swarm = (struct swarm){
         .cli = cli,
         .minutes = cli->minutes > 0 ? cli->minutes : MINUTES_USUAL,
+        .schedule = (enum fault_schedule)setting_count(&cli->settings, SET_SCHEDULE),
         .batch =
             {
                 .name = name,
@@ -70,7 +72,7 @@ static void live_seed(const struct swarm *swarm, uint64_t seed, struct outcome *
     struct run run = {.scenario = &scenario_storm, .trace = swarm->trace};
     struct cell cell = {.run = &run, .out = out};
 
-    swarm_draw(&run, seed, swarm->cli->nodes, swarm->minutes);
+    swarm_draw(&run, seed, swarm->cli->nodes, swarm->minutes, swarm->schedule);
     run.settings.value[SET_MEMO] = swarm->cli->settings.value[SET_MEMO];
     cell_live(&cell);
 }
@@ -129,6 +131,8 @@ static void print_command(FILE *to, const struct swarm *swarm, uint64_t seed)
         fprintf(to, " --nodes %zu", swarm->cli->nodes);
     if (swarm->minutes != MINUTES_USUAL)
         fprintf(to, " --minutes %g", swarm->minutes);
+    if (swarm->schedule == SCHEDULE_SINGLE)
+        fprintf(to, " --schedule single");
 }
 
 static void add_convergence(struct totals *totals, uint64_t seed, const struct outcome *out)
@@ -185,6 +189,10 @@ static void print_checks(const uint64_t *asked, const uint64_t *broken)
     for (size_t i = 1; i < INVARIANTS; i++)
         if (asked[i] > 0 || broken[i] > 0)
             printf("  I%zu %" PRIu64 "/%" PRIu64, i, broken[i], asked[i]);
+    printf("\nnot checked:");
+    for (size_t i = 1; i < INVARIANTS; i++)
+        if (asked[i] == 0 && broken[i] == 0)
+            printf(" I%zu", i);
     putchar('\n');
 }
 
@@ -337,7 +345,7 @@ static enum exit_status replay_run(struct swarm *swarm, struct outputs *outputs)
     enum exit_status status = EXIT_INTERRUPTED;
     bool is_written = true;
 
-    swarm_draw(&drawn, swarm->first, swarm->cli->nodes, swarm->minutes);
+    swarm_draw(&drawn, swarm->first, swarm->cli->nodes, swarm->minutes, swarm->schedule);
     print_drawn(&drawn, swarm->cli->program);
     fflush(stdout);
     if (batch_run(&swarm->batch)) {

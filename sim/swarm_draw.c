@@ -9,12 +9,13 @@
 
 #include "gossip/base/limits.h"
 #include "sim/base/random.h"
+#include "sim/scenarios/storm.h"
 
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { NODES_MOST = 50 };
+enum { NODES_MOST = 50, SINGLE_NODES_MAX = 7 };
 
 /* How to draw a setting: with a certain probability, it gets a random value between two bounds;
  * otherwise it keeps its default. */
@@ -193,7 +194,32 @@ static void fit_together(struct settings *settings, size_t nodes)
         value[SET_HEARTBEAT_S] = floor(value[SET_TTL_S] / 2);
 }
 
-void swarm_draw(struct run *run, uint64_t seed, size_t nodes, double minutes)
+/* Removes every hazard (sim/checks/verdict.h), so that all invariants are judged. Few faults fit
+ * into one run, so it also gets a light load, which allows many runs. */
+static void fit_single_schedule(struct run *run)
+{
+    static const enum setting defaults[] = {
+        SET_PROCESSOR,   SET_LATENCY_PARETO, SET_BURST_ENTER, SET_BANDWIDTH_KB_S,
+        SET_EGRESS_KB_S, SET_DELETE_KEEP_S,  SET_FORGET_S};
+    static const struct taken scales[] = {{SET_LOSS, 0.2},         {SET_FLIP, 0.5},
+                                          {SET_PEERS, 0.2},        {SET_OPERATIONS_PER_S, 0.1},
+                                          {SET_CLIENT_BURST, 0.1}, {SET_TRAITORS, 0}};
+    double *value = run->settings.value;
+
+    for (size_t i = 0; i < sizeof(defaults) / sizeof(*defaults); i++)
+        value[defaults[i]] = setting_info(defaults[i])->usual;
+    for (size_t i = 0; i < sizeof(scales) / sizeof(*scales); i++)
+        value[scales[i].setting] =
+            rounded(scales[i].setting, value[scales[i].setting] * scales[i].value);
+    for (enum setting i = 0; i < SETTINGS; i++)
+        if (storm_severity(i) > SEVERITY_ORDINARY)
+            value[i] = 0;
+    value[SET_FAULTS_S] = ceil(0.6 * run->duration_s);
+    value[SET_SCHEDULE] = SCHEDULE_SINGLE;
+}
+
+void swarm_draw(struct run *run, uint64_t seed, size_t nodes, double minutes,
+                enum fault_schedule schedule)
 {
     struct random random = random_stream(seed, 'S');
     size_t drawn_nodes = draw_nodes(&random);
@@ -217,6 +243,10 @@ void swarm_draw(struct run *run, uint64_t seed, size_t nodes, double minutes)
             continue;
         run->settings.value[draw->setting] = rounded(draw->setting, value);
         run->settings.is_given[draw->setting] = true;
+    }
+    if (schedule == SCHEDULE_SINGLE) {
+        run->nodes = nodes ? nodes : 2 + random_below(&random, SINGLE_NODES_MAX - 1);
+        fit_single_schedule(run);
     }
     fit_together(&run->settings, run->nodes);
 }

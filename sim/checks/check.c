@@ -3,17 +3,26 @@
  * from its events */
 #include "sim/checks/check.h"
 
+#include "sim/checks/checks_impl.h"
+
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 
 enum { PRINTED_MAX = 40 };
 
+void check_asked(struct world *world, enum invariant which)
+{
+    world->asked[which] += !world->checks->is_unjudged[which];
+}
+
 void check_failed(struct world *world, size_t node, enum invariant which, const char *format, ...)
 {
     char what[FAILURE_MAX_BYTES], line[FAILURE_MAX_BYTES + 80], name[8] = "";
     va_list arguments;
 
+    if (world->checks->is_unjudged[which])
+        return;
     world->broken[which]++;
     if (++world->failures > PRINTED_MAX)
         return;
@@ -105,6 +114,18 @@ bool check_view(struct world *world, size_t node)
 
 /* --- Invariant I6: all nodes agree --- */
 
+static void views_failed(struct world *world, size_t node, size_t base, bool is_inconsistent)
+{
+    struct span id = divergence_find_peer(world);
+
+    check_failed(world, node, I6, "%zu peers are visible here, but %zu on n%zu%s%s%.*s",
+                 world->nodes[node].seen.peers_visible, world->nodes[base].seen.peers_visible, base,
+                 is_inconsistent ? "; digests and events disagree" : "",
+                 id.len > 0 ? "; nodes differ on peer " : "", (int)id.len, (const char *)id.data);
+    if (id.len > 0 && world->failures <= PRINTED_MAX)
+        divergence_print(world, id);
+}
+
 static bool are_views_equal(struct world *world, size_t begin, size_t end, bool tells)
 {
     uint64_t first[2] = {0}, digest[2];
@@ -125,9 +146,7 @@ static bool are_views_equal(struct world *world, size_t begin, size_t end, bool 
         if (same_core && same_events)
             continue;
         if (tells)
-            check_failed(world, i, I6, "%zu peers are visible here, but %zu on n%zu%s",
-                         seen->peers_visible, world->nodes[base].seen.peers_visible, base,
-                         same_core != same_events ? "; digests and events disagree" : "");
+            views_failed(world, i, base, same_core != same_events);
         return false;
     }
     return true;

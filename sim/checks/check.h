@@ -14,16 +14,14 @@
 #include "sim/world/invariant.h"
 #include "sim/world/world.h"
 
-/* Reports a violation as "seed S, T s, nK: I5: ..." and counts it. */
+/* Reports a violation as "seed S, T s, nK: I5: ..." and counts it. Like check_asked, it does
+ * nothing if the run does not judge the invariant (verdict.h). */
 void check_failed(struct world *, size_t node, enum invariant, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 
 /* Counts a check of this invariant, so that a report can distinguish "held" from "never
  * checked". */
-static inline void check_asked(struct world *world, enum invariant which)
-{
-    world->asked[which]++;
-}
+void check_asked(struct world *, enum invariant);
 
 /* --- Checks on demand: they return true if the invariant holds; with `tells`, they report
  * violations --- */
@@ -47,3 +45,10 @@ void check_later(struct world *);
  * remembers which node was last found missing, so that the next call checks it first; it may be
  * NULL. */
 bool check_all_alive(struct world *, size_t node, size_t *hint, bool tells);
+
+/* --- divergence.c --- */
+
+/* Returns the ID of a peer that two nodes of one cluster list differently, or an empty span. */
+struct span divergence_find_peer(const struct world *);
+/* Prints each node's winning entry for the peer to standard error. */
+void divergence_print(const struct world *, struct span peer_id);

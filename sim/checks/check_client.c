@@ -5,7 +5,7 @@
  * I9: a peer without a client disappears everywhere in time. I10: a peer with a live client and a
  * live home node is visible everywhere in time, and never disappears briefly. I29: a home renews or
  * ends a lease only after a client's request. The checker knows the clients' commands and the
- * replies, and the homes' HEARTBEAT events. I9 must hold under any fault, even at isolated nodes;
+ * replies, and the homes' HEARTBEAT events. I9 must hold even at isolated nodes;
  * only stopped and overloaded nodes are exempt. I10 is checked only if no node has had a fault
  * since before the registration. */
 #include "sim/checks/checks_impl.h"
@@ -16,10 +16,9 @@
 #include <inttypes.h>
 
 enum {
-    LEASE_SPARE_S = 2,      /* a lease this close to its end may already have ended */
-    CLOCKS_APART_US = 1000, /* how much the nodes' clocks differ without any fault */
-    CLIENTS_EVERY_S = 4,    /* each peer is checked at this interval */
-    KEY_SENT_US = 1,        /* second key in checks.requests, for the time of a registration */
+    LEASE_SPARE_S = 2,   /* a lease this close to its end may already have ended */
+    CLIENTS_EVERY_S = 4, /* each peer is checked at this interval */
+    KEY_SENT_US = 1,     /* second key in checks.requests, for the time of a registration */
 };
 
 static struct client_check *client_of(struct world *world, size_t peer)
@@ -74,6 +73,20 @@ void check_client_command(struct world *world, uint64_t request, enum check_comm
     client->expected_us = 0;
 }
 
+/* Returns how much the wall clocks may differ. What they have gained by drifting stays. */
+static uint64_t clocks_apart_us(const struct world *world)
+{
+    uint64_t min_ms = UINT64_MAX, max_ms = 0;
+
+    for (size_t i = 0; i < world->options.nodes; i++) {
+        uint64_t wall_ms = world_time(world, i).wall_ms;
+
+        min_ms = wall_ms < min_ms ? wall_ms : min_ms;
+        max_ms = wall_ms > max_ms ? wall_ms : max_ms;
+    }
+    return (max_ms - min_ms + 1) * 1000;
+}
+
 /* Starts or extends the time during which the peer must be visible. If the peer is registered at
  * two home nodes at the same time, either lease may win, so the shorter one counts. The lease
  * begins with the request, because a busy home may reply late. Does nothing if the client has
@@ -86,7 +99,7 @@ static void registered(struct world *world, size_t node, struct client_check *cl
     bool is_elsewhere = client->expected_us != 0 && client->home != node;
 
     if (client->endings > 0 ||
-        (client->ended_us != 0 && sent_us < client->ended_us + CLOCKS_APART_US))
+        (client->ended_us != 0 && sent_us < client->ended_us + clocks_apart_us(world)))
         return;
     if (client->expected_us == 0 || client->lease_until_us < world->now_us)
         client->since_us = world->now_us;
@@ -185,21 +198,6 @@ static void ended(struct world *world, size_t node, const struct gossip_event *e
                         "was deregistered without a request from its client");
 }
 
-/* Called when a node starts. If it restarts with its clock set back, it extends its leases by
- * mistake. The checker allows for that by treating all clients as if they had just been active. */
-void check_client_start(struct world *world, size_t node)
-{
-    struct checks *checks = world->checks;
-    int64_t skew_ms = world->nodes[node].skew_ms;
-    bool is_back = world->nodes[node].lives > 1 && skew_ms < checks->nodes[node].skew_most_ms;
-
-    if (skew_ms > checks->nodes[node].skew_most_ms || world->nodes[node].lives <= 1)
-        checks->nodes[node].skew_most_ms = skew_ms;
-    for (size_t i = 0; is_back && i < checks->client_capacity; i++)
-        if (checks->clients[i].acted_us != 0)
-            client_acts(world, &checks->clients[i]);
-}
-
 /* --- Invariant I10: live peers are visible --- */
 
 static bool is_home_calm(const struct world *world, const struct client_check *client)
@@ -251,33 +249,35 @@ static void look_for(struct world *world, size_t peer, struct client_check *clie
 
 /* --- Invariant I9: dead peers disappear --- */
 
-/* Returns true if a Byzantine home node keeps the peer visible. If a home signs two different HEADs
- * (log summaries), nodes freeze its log until it begins a new epoch. After that, its old peers
- * still take a while to expire. */
-static bool is_held_by_liar(const struct world *world, size_t node, size_t peer)
-{
-    size_t home = world_node_of_tag(world, observe_peer(&world->nodes[node].seen, peer)->home);
-    uint64_t healed_us = world->checks->healed_us;
-    uint64_t over_us = healed_us + BOUND_CATCH_UP_US + world->config.orphan_grace_ms * 1000;
-
-    return home != SIZE_MAX && world->nodes[home].is_byzantine &&
-           (healed_us == 0 || world->now_us < over_us);
-}
-
 /* Returns true if the node may still list a peer that should be gone. This is allowed if the node
- * is stopped or overloaded, or was until recently; if a home node has just come back, because its
- * deletions may still be in transit; or if the peer's home node is Byzantine. */
-static bool is_excused(const struct world *world, size_t node, size_t peer)
+ * is stopped or overloaded, or was until recently, or if a home node has just come back, because
+ * its deletions may still be in transit. */
+static bool is_excused(const struct world *world, size_t node)
 {
     const struct node_checks *checks = &world->checks->nodes[node];
 
     return world->nodes[node].core == NULL || world->nodes[node].is_paused ||
-           world->now_us < checks->excused_us || is_held_by_liar(world, node, peer);
+           world->now_us < checks->excused_us;
+}
+
+/* Faults that follow each other can each delay a removal, so outside a bounded run the time counts
+ * from their end. */
+static bool is_overdue(const struct world *world, const struct client_check *client)
+{
+    uint64_t since_us = client->acted_us, healed_us = world->checks->healed_us;
+
+    if (!verdict_judges_class(world, VERDICT_BOUNDED)) {
+        if (healed_us == 0)
+            return false;
+        since_us = healed_us > since_us ? healed_us : since_us;
+    }
+    return world->now_us >
+           since_us + bound_served_us(&world->config, world->options.nodes, client->ttl_s);
 }
 
 static void must_not_serve(struct world *world, size_t node, size_t peer)
 {
-    if (!is_excused(world, node, peer))
+    if (!is_excused(world, node))
         fail(world, node, I9, peer, "is still served long after its client's last request",
              client_of(world, peer)->acted_us);
 }
@@ -293,7 +293,7 @@ static void look_for_ghosts(struct world *world, size_t peer, struct client_chec
         if (!observe_peer(&world->nodes[i].seen, peer)->is_visible || world->nodes[i].core == NULL)
             continue;
         must_not_serve(world, i, peer);
-        client->is_gone &= !is_excused(world, i, peer);
+        client->is_gone &= !is_excused(world, i);
     }
 }
 
@@ -359,9 +359,7 @@ void check_client_second(struct world *world)
         if (client->expected_us != 0 && !client->is_looked_at &&
             world->now_us > client->expected_us + bound_visible_us(voters))
             look_for(world, i, client);
-        if (!(client->is_over && client->is_gone) &&
-            world->now_us >
-                client->acted_us + bound_served_us(&world->config, voters, client->ttl_s))
+        if (!(client->is_over && client->is_gone) && is_overdue(world, client))
             look_for_ghosts(world, i, client);
     }
 }

@@ -150,7 +150,7 @@ void check_memory_second(struct world *world)
         gossip_memory_now(world->nodes[i].core, &memory);
         check_asked(world, I12);
         check_bytes(world, i, &memory);
-        if (!calm_has_byzantine(world))
+        if (verdict_judges_class(world, VERDICT_BOUNDED) && !calm_has_byzantine(world))
             check_counts(world, i, &memory);
     }
 }

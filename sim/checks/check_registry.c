@@ -59,40 +59,17 @@ static void value_failed(struct world *world, size_t node, const struct model_pe
                  which == I40 ? "deregistration" : "newer write", where);
 }
 
-/* Returns true if `node` lists a running lease, and is in contact with its home node. */
-static bool lists_live_lease(const struct world *world, const struct model_peer *peer, size_t node)
-{
-    size_t home = model_listed_home(world, peer, node);
-
-    return home != SIZE_MAX && !exception_is_cut_off(world, home, node);
-}
-
 /* --- Each change of a node's list --- */
 
-/* Returns true if the newest known write is a repetition that made no record before its reply. An
- * earlier write that is still on its way may then show for a moment, which compare_value limits. */
-static bool is_repetition_newest(const struct model_peer *peer, const struct model_knowledge *knows)
-{
-    WRITE_SET_FOREACH(i, peer->renewals) {
-        if (peer->writes[i].sent_us == knows->written_us)
-            return peer->writes[i].request.wait != WAIT_ALL;
-    }
-    return false;
-}
-
-void check_registry_listed(struct world *world, size_t node, struct model_peer *peer, uint16_t port,
-                           struct model_record record)
+void check_registry_listed(struct world *world, size_t node, struct model_peer *peer, uint16_t port)
 {
     struct model_knowledge *knows = &peer->replicas[node].knows;
 
     check_asked(world, peer->replicas[node].is_deregistered ? I40 : I39);
     if (!model_is_outdated(peer, knows, FIELD_REGISTRATION, port) ||
-        is_repetition_newest(peer, knows))
+        model_is_repetition_newest(peer, knows))
         return;
-    if (!exception_is_forgotten(world, node, peer, knows, port, record) ||
-        (lists_live_lease(world, peer, node) &&
-         port != peer->replicas[node].listed[FIELD_REGISTRATION]))
-        value_failed(world, node, peer, FIELD_REGISTRATION, node);
+    value_failed(world, node, peer, FIELD_REGISTRATION, node);
     *knows = peer->saved = (struct model_knowledge){0};
 }
 
@@ -162,10 +139,8 @@ static void compare_leases(struct world *world, const struct group *group,
             home = group->nodes[i];
     for (size_t i = 0; home != SIZE_MAX && i < group->count; i++) {
         size_t node = group->nodes[i];
-        const struct seen_peer *seen = listing(world, node, peer->number);
 
-        if (!seen->is_visible && !exception_is_held_by_liar(world, node, peer->number) &&
-            (is_old(world, seen->since_us) || !exception_is_new_home_gone(world, node, peer, home)))
+        if (!listing(world, node, peer->number)->is_visible)
             check_registry_failed(world, node, I41, peer->number,
                                   "is missing before the end of its lease on", home);
     }
@@ -189,29 +164,6 @@ static void compare_saved(struct world *world, const struct group *group,
                                   "is missing although it was saved through", home);
 }
 
-/* Returns true if the value that `node` lists is outdated at `witness` without an excuse. SIZE_MAX
- * stands for the disks of all nodes. */
-static bool is_behind(const struct world *world, struct model_peer *peer, size_t node,
-                      enum field field, size_t witness)
-{
-    const struct model_replica *replica = &peer->replicas[node];
-    struct model_knowledge *knows =
-        witness == SIZE_MAX ? &peer->saved : &peer->replicas[witness].knows;
-    uint16_t value = replica->listed[field];
-
-    if (!model_is_outdated(peer, knows, field, value))
-        return false;
-    if (field != FIELD_REGISTRATION)
-        return true;
-    if (witness != SIZE_MAX && peer->replicas[witness].listed[field] != value &&
-        lists_live_lease(world, peer, witness))
-        return true;
-    if (!exception_is_forgotten(world, node, peer, knows, value, replica->record))
-        return true;
-    *knows = (struct model_knowledge){0};
-    return false;
-}
-
 /* Reports a value that has been outdated for longer than the newer one needs to arrive. That takes
  * longer if the node that wrote it may be gone. */
 static void compare_value(struct world *world, const struct group *group, struct model_peer *peer,
@@ -223,8 +175,10 @@ static void compare_value(struct world *world, const struct group *group, struct
 
     for (size_t i = 0; i < group->count + group->is_complete; i++) {
         size_t witness = i < group->count ? group->nodes[i] : SIZE_MAX;
+        const struct model_knowledge *knows =
+            witness == SIZE_MAX ? &peer->saved : &peer->replicas[witness].knows;
 
-        if (!is_behind(world, peer, node, field, witness))
+        if (!model_is_outdated(peer, knows, field, peer->replicas[node].listed[field]))
             continue;
         if (*wrong_us == 0)
             *wrong_us = world->now_us;
@@ -293,8 +247,7 @@ static void compare_lists(struct world *world, size_t node, size_t other)
             !is_stable(world, there))
             continue;
         size_t lacking = here->is_visible ? other : node;
-        if (!exception_is_hidden_sooner(world, lacking, here->is_visible ? node : other, i) &&
-            !exception_is_remembered_longer(world, lacking, i))
+        if (!exception_is_hidden_sooner(world, lacking, here->is_visible ? node : other, i))
             check_registry_failed(world, node, I42, i,
                                   here->is_visible
                                       ? "is listed here, but not on the converged node"

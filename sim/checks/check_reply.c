@@ -32,7 +32,9 @@ static bool may_be_permitted(const struct model_peer *peer, size_t number)
         if (i != number && model_is_in_scope(peer->writes[i].request.port))
             return true;
     }
-    return write->found.home == 0 && model_is_registration(write->request.kind);
+    /* A node that has removed the peer may forward the request to a home node that has not. */
+    return write->found.home == 0 &&
+           (model_is_registration(write->request.kind) || write->is_in_scope_at_home);
 }
 
 /* Returns true if the write met neither a fault nor another write. */

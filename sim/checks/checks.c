@@ -25,11 +25,9 @@ struct checks *checks_new(const struct world *world)
     return checks;
 }
 
-/* Clears what the checkers know about the node's previous epoch, except for its clock error. */
+/* Clears what the checkers know about the node's previous epoch. */
 static void forget_life(struct node_checks *node)
 {
-    int64_t skew_most_ms = node->skew_most_ms;
-
     free(node->logs);
     free(node->log_at);
     map_free(&node->log_of);
@@ -38,7 +36,7 @@ static void forget_life(struct node_checks *node)
     map_free(&node->deleted);
     map_free(&node->accusers);
     free(node->heard);
-    *node = (struct node_checks){.skew_most_ms = skew_most_ms};
+    *node = (struct node_checks){0};
 }
 
 void checks_free(struct checks *checks)
@@ -120,7 +118,6 @@ void checks_on_start(struct world *world, size_t node, enum disk disk)
     forget_life(&world->checks->nodes[node]);
     identity_add(world, &world->nodes[node].identity.public, world_is_foreign(world, node), false);
     check_crash_start(world);
-    check_client_start(world, node);
     model_start(world, node, disk);
 }
 

@@ -13,6 +13,7 @@
 #include "sim/checks/check.h"
 #include "sim/checks/checks.h"
 #include "sim/checks/model.h"
+#include "sim/checks/verdict.h"
 #include "sim/world/world.h"
 
 enum { DRAIN_QUEUES = 17 }; /* number of queues that must drain; check_drain.c names them */
@@ -61,7 +62,6 @@ struct node_checks {
     uint64_t egress_at_us;           /* when `egress` was last checked, or 0 */
     uint64_t operations_most;        /* highest number of operations ever stored */
     uint64_t own_epoch, own_applied; /* state of the node's own log at the last check */
-    int64_t skew_most_ms;            /* largest amount by which the node's clock was ever ahead */
     uint64_t older_since_us;         /* last time at which all members could read the node's log */
     uint64_t lag_said_us;            /* when this node was last reported as lagging behind a log */
 };
@@ -181,6 +181,8 @@ struct job_check {
 };
 
 struct checks {
+    unsigned hazards; /* a set of enum hazard */
+    bool is_unjudged[INVARIANTS];
     struct node_checks *nodes;
     uint64_t seconds;      /* seconds of virtual time so far */
     uint64_t changes;      /* how many times nodes started or stopped */
@@ -356,7 +358,6 @@ void check_crash_start(struct world *);
 void check_crash_stop(struct world *, size_t node);
 void check_crash_second(struct world *);
 /* check_client.c: peers appear and disappear as their clients request (invariants I9, I10, I29) */
-void check_client_start(struct world *, size_t node);
 void check_client_command(struct world *, uint64_t request, enum check_command, struct span peer_id,
                           uint32_t ttl_s);
 void check_client_event(struct world *, size_t node, const struct gossip_event *);

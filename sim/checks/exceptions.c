@@ -18,18 +18,6 @@ struct write_set exception_clocks_decide(const struct model_peer *peer, size_t w
     return write_set_without(ahead, peer->writes[write].follows);
 }
 
-/* Nodes forget a deletion at different times. If a wrong clock has dated it in the future, a later
- * registration at a node that has forgotten it loses on the nodes that have not. */
-bool exception_is_remembered_longer(const struct world *world, size_t node, size_t number)
-{
-    struct gossip_peer_info peer;
-
-    return world->checks->had_wrong_clock &&
-           gossip_peer_find(world->nodes[node].core, intern_name(&world->peer_ids, number),
-                            &peer) &&
-           statement_kind_of(blob_span(peer.record)) == STATEMENT_DELETION;
-}
-
 /* --- 2. A node that cannot reach the others responds from what it has, and hides their peers after
  * the grace period unless they send it heartbeats. --- */
 
@@ -61,15 +49,14 @@ static bool has_seen_alive(const struct world *world, size_t node, size_t other,
 }
 
 /* A node that is cut off serves what it has. Returns false only if it has been in contact with the
- * node `from` for long enough to have caught up. A malicious node can withhold anything. */
+ * node `from` for long enough to have caught up. */
 bool exception_is_cut_off(const struct world *world, size_t node, size_t from)
 {
     const struct node *it = &world->nodes[node];
     uint64_t since_us = world->now_us - BOUND_CATCH_UP_US;
 
-    return it->core == NULL || it->is_byzantine || world->nodes[from].is_byzantine ||
-           world->now_us < it->started_us + BOUND_CATCH_UP_US || !calm_is_mild(world, since_us) ||
-           world_node_had_fault(world, node, since_us) ||
+    return it->core == NULL || world->now_us < it->started_us + BOUND_CATCH_UP_US ||
+           !calm_is_mild(world, since_us) || world_node_had_fault(world, node, since_us) ||
            !has_seen_alive(world, node, from, since_us) ||
            !has_seen_alive(world, from, node, since_us);
 }
@@ -82,32 +69,6 @@ bool exception_may_remove(const struct world *world, size_t node, const struct m
     if (reason == PEER_DOWN_ORPHAN_GRACE)
         return exception_may_hide(world, peer, &peer->replicas[home].lease);
     return reason == PEER_DOWN_SWEPT && exception_is_cut_off(world, node, home);
-}
-
-/* Returns true if the peer has moved on from `home` to a node from which `node` is cut off. It is
- * then an orphan to `node`, until `home` has received the new record too and taken the peer back.
- */
-bool exception_is_new_home_gone(const struct world *world, size_t node,
-                                const struct model_peer *peer, size_t home)
-{
-    for (size_t i = 0; i < world->options.nodes; i++)
-        if (peer->replicas[i].lease.began_us > peer->replicas[home].lease.began_us &&
-            exception_is_cut_off(world, i, node))
-            return true;
-    return false;
-}
-
-/* A malicious node can adopt a peer, and withhold that record from the peer's real home node, which
- * then cannot take the peer back. Returns true if such a record wins on `node`. Once it is a hidden
- * orphan, the peer is missing there until the record expires. */
-bool exception_is_held_by_liar(const struct world *world, size_t node, size_t number)
-{
-    struct gossip_peer_info peer;
-
-    return gossip_peer_find(world->nodes[node].core, intern_name(&world->peer_ids, number),
-                            &peer) &&
-           statement_kind_of(blob_span(peer.record)) != STATEMENT_DELETION &&
-           identity_is_byzantine(world, peer.home);
 }
 
 static bool has_deregistration(const struct world *world, size_t node, size_t number)
@@ -130,8 +91,6 @@ bool exception_is_hidden_sooner(const struct world *world, size_t node, size_t o
     size_t home = world_node_of_tag(world, seen->home);
     struct gossip_log_info here, there;
 
-    if (identity_is_byzantine(world, seen->home)) /* it can send each node a different log */
-        return true;
     if (home != SIZE_MAX && world->nodes[home].core != NULL &&
         world->nodes[home].tag == seen->home && world->nodes[home].epoch == seen->epoch)
         return exception_is_cut_off(world, home, node);
@@ -139,22 +98,6 @@ bool exception_is_hidden_sooner(const struct world *world, size_t node, size_t o
            gossip_log_find(world->nodes[node].core, seen->home, seen->epoch, &here) &&
            gossip_log_find(world->nodes[other].core, seen->home, seen->epoch, &there) &&
            here.applied == there.applied && here.presence == HOME_GONE;
-}
-
-/* Returns true if the node has never met one of the others. A request
- * that changes nothing in what the node has may then lose to a write that only the other one has.
- */
-bool exception_lacks_member(const struct world *world, size_t node)
-{
-    for (size_t i = 0; i < world->options.nodes - world->options.foreign; i++) {
-        const struct seen_member *member =
-            observe_member(&world->nodes[node].seen, world->nodes[i].number);
-
-        if (i != node && member->state == MEMBER_FORGOTTEN &&
-            !model_has_saved_member(world, node, i))
-            return true;
-    }
-    return false;
 }
 
 /* To a node that does not list the peer, a registration is that of a new peer. */
@@ -172,8 +115,7 @@ bool exception_may_take_effect(const struct world *world, const struct model_wri
     return !model_is_registration(write->request.kind) && world->now_us > write->sent_us;
 }
 
-/* --- 4. A node that was away for longer than a deregistration is remembered can bring back a
- * record that it has kept alive. --- */
+/* --- 4. A deregistration is remembered only for a limited time. --- */
 
 /* A deregistration or an expiry is remembered for max(delete_keep, TTL). */
 bool exception_may_forget(const struct world *world, const struct model_peer *peer,
@@ -184,54 +126,6 @@ bool exception_may_forget(const struct world *world, const struct model_peer *pe
     if (keep_us < peer->ttl_us)
         keep_us = peer->ttl_us;
     return world->now_us >= knows->written_us + bound_early_us(keep_us);
-}
-
-/* Returns true if another node has been away for longer than that. Its record may then win against
- * a request that changed nothing here. */
-bool exception_is_member_long_away(const struct world *world, size_t node)
-{
-    uint64_t keep_us = bound_early_us(world->config.delete_keep_min_ms * UINT64_C(1000));
-
-    for (size_t i = 0; i < world->options.nodes - world->options.foreign; i++) {
-        const struct seen_member *member =
-            observe_member(&world->nodes[node].seen, world->nodes[i].number);
-        uint64_t since_us = member->is_known ? member->since_us : world->nodes[node].started_us;
-
-        if (member->state >= MEMBER_UNREACHABLE && world->now_us >= since_us + keep_us)
-            return true;
-    }
-    return false;
-}
-
-/* Returns true if `node` must have learned from the record's home node that it is outdated. */
-static bool is_known_outdated(const struct world *world, size_t node, const struct model_peer *peer,
-                              uint16_t port, struct model_record record)
-{
-    size_t home = world_node_of_tag(world, record.home);
-
-    if (home == SIZE_MAX || world->nodes[home].tag != record.home ||
-        world->nodes[home].epoch != record.epoch)
-        return false;
-    const struct model_replica *replica = &peer->replicas[home];
-    return model_is_outdated(peer, &replica->knows, FIELD_REGISTRATION, port) &&
-           replica->since_us > world->nodes[home].started_us &&
-           replica->since_us + BOUND_CATCH_UP_US <= world->now_us &&
-           !exception_is_cut_off(world, node, home) && !exception_is_cut_off(world, home, node);
-}
-
-/* Returns true if `node` may list an outdated record, because its home node has missed the newer
- * write or is out of reach. No limit would be long enough: a health check can renew that lease for
- * ever. If the home node was known to be unreachable, the limit is a day, which no run reaches. */
-bool exception_is_forgotten(const struct world *world, size_t node, const struct model_peer *peer,
-                            const struct model_knowledge *knows, uint16_t port,
-                            struct model_record record)
-{
-    struct write_set sources = model_sources(peer, FIELD_REGISTRATION, port);
-
-    return exception_may_forget(world, peer, knows) &&
-           !write_set_is_empty(write_set_without(sources, knows->lasting)) &&
-           !calm_is_everywhere(world, knows->written_us, SIZE_MAX) &&
-           !is_known_outdated(world, node, peer, port, record);
 }
 
 /* --- 5. If all nodes stop at once, the last second of heartbeats can be lost (after a power cut,

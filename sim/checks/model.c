@@ -177,7 +177,7 @@ static void on_listed(struct world *world, size_t node, struct model_peer *peer,
                   values[1], values[2], values[3]);
     /* A starting node may list an old record before it has loaded the newer one. */
     if (node_set_has(&world->checks->model.has_converged, node))
-        check_registry_listed(world, node, peer, record.peer.port, listed);
+        check_registry_listed(world, node, peer, record.peer.port);
     if (replica->listed[FIELD_REGISTRATION] == 0 &&
         exception_may_forget(world, peer, &replica->knows)) {
         replica->heard = (struct write_set){{0}};
@@ -193,27 +193,10 @@ static void on_listed(struct world *world, size_t node, struct model_peer *peer,
     memcpy(replica->listed, values, sizeof(values));
     replica->record = listed;
     replica->is_deregistered = false;
-    if (record.home != world->nodes[node].tag)
-        replica->former = listed;
     struct write_set sources = sources_of(peer, &record);
     replica->write = write_set_next(sources, 0) % WRITES_MAX;
     lease_follow(world, peer, node, replica->write);
     model_learn(world, peer, node, sources);
-}
-
-/* Returns true if `node` has recently lost contact with a home node that still has the peer. */
-static bool is_home_unreachable(const struct world *world, const struct model_peer *peer,
-                                size_t node)
-{
-    struct model_record former = peer->replicas[node].former;
-    size_t home = world_node_of_tag(world, former.home);
-
-    if (home == SIZE_MAX || model_listed_home(world, peer, home) != home ||
-        !model_is_same_record(former, peer->replicas[home].record))
-        return false;
-    const struct seen_member *member =
-        observe_member(&world->nodes[node].seen, world->nodes[home].number);
-    return member->state == MEMBER_DEAD && world->now_us < member->since_us + peer->ttl_us / 2;
 }
 
 /* The event does not say which deregistration has arrived. */
@@ -221,14 +204,11 @@ static void on_deregistered(struct world *world, size_t node, struct model_peer 
 {
     struct model_knowledge *knows = &peer->replicas[node].knows;
     struct write_set possible = write_set_without(peer->deregistrations, peer->refused);
-    const struct model_write *last = &peer->writes[peer->write_count];
 
-    possible = write_set_without(possible, knows->outdated[FIELD_REGISTRATION]);
+    if (!model_is_repetition_newest(peer, knows))
+        possible = write_set_without(possible, knows->outdated[FIELD_REGISTRATION]);
     model_learn(world, peer, node, possible);
     peer->replicas[node].is_deregistered = true;
-    if (write_set_has(possible, peer->write_count) && last->request.node == node &&
-        last->sent_us == world->now_us && is_home_unreachable(world, peer, node))
-        knows->lasting = last->overrides[FIELD_REGISTRATION];
 }
 
 static void on_removed(struct world *world, size_t node, struct model_peer *peer,
@@ -305,7 +285,6 @@ void model_start(struct world *world, size_t node, enum disk disk)
             replica->lease.write = 0;
         reports_forget(&replica->knows);
         replica->heard = (struct write_set){{0}};
-        replica->former = (struct model_record){0};
         memset(replica->listed, 0, sizeof(replica->listed));
         if (exception_is_disk_lost(world, node, disk) || world->nodes[node].drive.lost_count > 0) {
             replica->lease.renewed_us = replica->lease.began_us;

@@ -69,13 +69,13 @@ struct model_write {
     struct write_set outdated;          /* registrations that were outdated at the node */
     struct model_record found;          /* what the node listed, or zeros */
     bool is_unchanged;                  /* that record already had the requested values */
+    bool is_in_scope_at_home;           /* a home node listed a record that MODEL_SCOPE covers */
     bool is_alone;                      /* no other write was made shortly before it */
 };
 
 /* The writes that a node, or the cluster as a whole, must not go back to. */
 struct model_knowledge {
     struct write_set outdated[FIELDS];
-    struct write_set lasting;    /* deregistered while their home node was unreachable */
     size_t registration;         /* the last one that was acknowledged as saved, or 0 */
     uint64_t written_us;         /* when the newest known registration or deregistration was sent */
     uint64_t expires_us[FIELDS]; /* the earliest end of the lease that has the newest value */
@@ -88,7 +88,6 @@ struct model_replica {
     uint16_t listed[FIELDS];    /* the values that the node lists */
     size_t write;               /* the first registration that may have made `record`, or 0 */
     struct model_record record; /* the record that it lists, or last listed */
-    struct model_record former; /* the last one that it listed from another home node */
     uint64_t since_us;          /* when the registration last changed */
     uint64_t lease_end_us;      /* the earliest end of the lease that it lists */
     uint64_t wrong_us[FIELDS];  /* since when the value is outdated at other nodes, or 0 */
@@ -156,6 +155,9 @@ static inline bool model_is_same_record(struct model_record a, struct model_reco
 struct write_set model_sources(const struct model_peer *, enum field, uint16_t value);
 bool model_is_outdated(const struct model_peer *, const struct model_knowledge *, enum field,
                        uint16_t value);
+/* Returns true if the newest known write is a repetition that made no record before its reply. An
+ * earlier write that is still on its way may then show for a moment, which compare_value limits. */
+bool model_is_repetition_newest(const struct model_peer *, const struct model_knowledge *);
 /* Returns true if the lease is certain to be running now. */
 bool model_lease_runs(const struct world *, const struct model_peer *, const struct model_lease *);
 /* Returns the node with the running lease whose record `node` lists, or SIZE_MAX. */
@@ -199,8 +201,7 @@ void check_reply_heartbeat(struct world *, size_t node, const struct model_peer 
 void check_registry_failed(struct world *, size_t node, enum invariant, size_t number,
                            const char *what, size_t other);
 /* These check a node that is about to list a record, or to remove the peer. */
-void check_registry_listed(struct world *, size_t node, struct model_peer *, uint16_t port,
-                           struct model_record);
+void check_registry_listed(struct world *, size_t node, struct model_peer *, uint16_t port);
 void check_registry_removed(struct world *, size_t node, const struct model_peer *,
                             enum peer_down_reason);
 /* Returns true if the home node's lease obliges nodes in contact with it to list the peer. */
@@ -211,7 +212,6 @@ void check_registry_second(struct world *);
 /* --- exceptions.c, in the order of its sentences --- */
 
 struct write_set exception_clocks_decide(const struct model_peer *, size_t write);
-bool exception_is_remembered_longer(const struct world *, size_t node, size_t number);
 
 bool exception_is_cut_off(const struct world *, size_t node, size_t from);
 bool exception_may_be_orphaned(const struct world *, const struct model_lease *);
@@ -219,20 +219,13 @@ bool exception_may_hide(const struct world *, const struct model_peer *,
                         const struct model_lease *);
 bool exception_may_remove(const struct world *, size_t node, const struct model_peer *, size_t home,
                           enum peer_down_reason);
-bool exception_is_new_home_gone(const struct world *, size_t node, const struct model_peer *,
-                                size_t home);
-bool exception_is_held_by_liar(const struct world *, size_t node, size_t number);
 bool exception_is_hidden_sooner(const struct world *, size_t node, size_t other, size_t number);
-bool exception_lacks_member(const struct world *, size_t node);
 bool exception_may_start_afresh(const struct model_write *);
 
 bool exception_may_take_effect(const struct world *, const struct model_write *);
 
-bool exception_is_member_long_away(const struct world *, size_t node);
 bool exception_may_forget(const struct world *, const struct model_peer *,
                           const struct model_knowledge *);
-bool exception_is_forgotten(const struct world *, size_t node, const struct model_peer *,
-                            const struct model_knowledge *, uint16_t port, struct model_record);
 
 bool exception_is_disk_lost(const struct world *, size_t node, enum disk);
 bool exception_is_unsynced(const struct world *, const struct model_peer *);

@@ -59,3 +59,12 @@ bool model_has_saved_member(const struct world *world, size_t node, size_t other
             return true;
     return false;
 }
+
+bool model_is_repetition_newest(const struct model_peer *peer, const struct model_knowledge *knows)
+{
+    WRITE_SET_FOREACH(i, peer->renewals) {
+        if (peer->writes[i].sent_us == knows->written_us)
+            return peer->writes[i].request.wait != WAIT_ALL;
+    }
+    return false;
+}

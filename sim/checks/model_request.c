@@ -154,11 +154,13 @@ static void fields_add(const struct world *world, struct model_peer *peer, enum 
     }
 }
 
-/* Lets the write override only what was already outdated at its node. */
-static void overrides_limit(struct model_write *write, const struct model_knowledge *knows)
+static bool is_in_scope_at_home(const struct world *world, const struct model_peer *peer)
 {
-    for (enum field field = 0; field < FIELDS; field++)
-        write->overrides[field] = write_set_common(write->overrides[field], knows->outdated[field]);
+    for (size_t i = 0; i < world->options.nodes; i++)
+        if (world->nodes[i].core != NULL && peer->replicas[i].record.home == world->nodes[i].tag &&
+            model_is_in_scope(peer->replicas[i].listed[FIELD_REGISTRATION]))
+            return true;
+    return false;
 }
 
 static size_t write_add(struct world *world, struct model_peer *peer,
@@ -180,13 +182,11 @@ static size_t write_add(struct world *world, struct model_peer *peer,
         .outdated = replica->knows.outdated[FIELD_REGISTRATION],
         .found = is_listed ? replica->record : (struct model_record){0},
         .is_unchanged = is_listed,
+        .is_in_scope_at_home = is_in_scope_at_home(world, peer),
         .is_alone = write_set_is_empty(peer->pending) &&
                     peer->written_us + bound_visible_us(world->options.nodes) < world->now_us};
     clock_read(world, peer, number);
     fields_add(world, peer, request->kind);
-    if (peer->writes[number].is_unchanged && (exception_lacks_member(world, request->node) ||
-                                              exception_is_member_long_away(world, request->node)))
-        overrides_limit(&peer->writes[number], &replica->knows);
     write_set_add(&peer->pending, write_set_of(number));
     if (request->is_abandoned)
         write_set_add(&peer->refused, write_set_of(number));

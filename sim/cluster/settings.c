@@ -209,6 +209,8 @@ static const struct setting_info table[SETTINGS] = {
                             "share of a storm's registrations that have up to 8 KiB of metadata"},
     [SET_SERVICES] = {"services", S, "", 0, 10000, 0, true, NULL,
                       "number of services with a health check"},
+    [SET_SCHEDULE] = {"schedule", S, "", 0, 1, 0, true, "overlapping|single",
+                      "whether ordinary faults overlap, or occur one at a time and 30 s apart"},
 };
 
 #undef W

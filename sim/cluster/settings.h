@@ -130,10 +130,14 @@ enum setting {
     SET_SERVICES,       /* belongs to GROUP_SCENARIO */
     SET_SERVICE_WEIGHT, /* belongs to GROUP_FAULT */
     SET_LARGE_METADATA, /* belongs to GROUP_SCENARIO */
+    SET_SCHEDULE,       /* belongs to GROUP_SCENARIO */
 
     SETTINGS,
     SETTINGS_FAULTS /* stands for all of GROUP_FAULT in a list of settings */
 };
+
+/* The values of SET_SCHEDULE. */
+enum fault_schedule { SCHEDULE_OVERLAPPING, SCHEDULE_SINGLE };
 
 /* A setting that a scenario uses in addition to the common ones, or whose default it changes. */
 struct taken {

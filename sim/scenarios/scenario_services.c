@@ -27,7 +27,7 @@ const struct scenario scenario_services = {
               {SET_LEAVE, 2}, {SET_PAUSE, 2}, {SET_CLOCK_SKEW, 3}, {SET_CLOCK_JUMP_HOUR, 1},
               {SET_CRASH_ALL, 0.5}, {SET_SERVICE_FAILURE, 6}, {SET_SERVICE_REPLACE, 4},
               {SET_SERVICE_SECOND_ID, 2}, {SET_SERVICE_WEIGHT, 30}, {SET_HOST_DEATH, 1},
-              {SET_HOST_ADDRESS, 2}, {SET_ROUTE_LOSS, 2}, {SETTINGS_FAULTS, 0}),
+              {SET_HOST_ADDRESS, 2}, {SET_ROUTE_LOSS, 2}, {SET_SCHEDULE, 0}, {SETTINGS_FAULTS, 0}),
     .change = storm_add_others,
     .starts_itself = true,
     .values = STORM_VALUES,

@@ -53,7 +53,7 @@ const struct scenario scenario_storm = {
     .takes = TAKES({SET_REPETITIONS, 0}, {SET_PEERS, 0}, {SET_TTL_S, 0}, {SET_HEARTBEAT_S, 0},
                    {SET_OPERATIONS_PER_S, 0}, {SET_CHURN_PER_MIN, 0}, {SET_TRAITORS, 0},
                    {SET_FAULTS_S, 0}, {SET_OPERATORS, 0}, {SET_SERVICES, 0},
-                   {SET_LARGE_METADATA, 0}, {SETTINGS_FAULTS, 0}),
+                   {SET_LARGE_METADATA, 0}, {SET_SCHEDULE, 0}, {SETTINGS_FAULTS, 0}),
     .change = storm_add_others,
     .starts_itself = true,
     .values = STORM_VALUES,

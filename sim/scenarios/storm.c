@@ -5,7 +5,9 @@
 
 #include "sim/base/memory.h"
 #include "sim/checks/bounds.h"
+#include "sim/checks/check.h"
 #include "sim/checks/checks.h"
+#include "sim/checks/verdict.h"
 #include "sim/cluster/cluster_impl.h"
 
 #include <assert.h>
@@ -245,6 +247,16 @@ static uint64_t recheck_ms(const struct storm *storm)
     return RECHECK_MS + hidden_ms(storm) + (uint64_t)(setting(storm->settings, SET_TTL_S) * 1000);
 }
 
+static void convergence_failed(struct storm *storm, const char *what, uint64_t healed_us)
+{
+    /* Print which nodes disagree, and on what. */
+    cluster_wait_everywhere(storm->cluster, settled(), 0);
+    struct span id = divergence_find_peer(storm->world);
+    cell_late(storm->cell, I6, "the cluster %s %.0f s after the faults ended%s%.*s", what,
+              (double)(storm->world->now_us - healed_us) / 1e6,
+              id.len > 0 ? "; nodes differ on peer " : "", (int)id.len, (const char *)id.data);
+}
+
 static void heal(struct storm *storm)
 {
     double *value = storm->cell->out->value;
@@ -263,10 +275,7 @@ static void heal(struct storm *storm)
     value[STORM_BOUND_MS] = (double)bound_ms;
     value[STORM_CONVERGED_MS] = NAN;
     if (!wait_converged(storm, bound_ms)) {
-        /* Print which nodes disagree, and on what. */
-        cluster_wait_everywhere(storm->cluster, settled(), 0);
-        cell_late(storm->cell, I6, "the cluster had not converged %.0f s after the faults ended",
-                  (double)bound_ms / 1000);
+        convergence_failed(storm, "had not converged", healed_us);
         return;
     }
     value[STORM_CONVERGED_MS] = (double)(storm->world->now_us - healed_us) / 1000;
@@ -279,8 +288,7 @@ static void heal(struct storm *storm)
     cluster_check_settled(storm->cluster);
     storm_run_until(storm, storm->world->now_us + QUIET_MS * 1000);
     if (!wait_converged(storm, recheck_ms(storm))) {
-        cluster_wait_everywhere(storm->cluster, settled(), 0);
-        cell_late(storm->cell, I6, "the cluster converged, but then diverged again");
+        convergence_failed(storm, "converged, but had diverged again", healed_us);
         return;
     }
     cluster_check_settled(storm->cluster);
@@ -302,6 +310,7 @@ void storm_live(struct cell *cell, struct cluster *cluster)
     storm->cluster = cluster;
     storm->world = cluster_world(cluster);
     storm->sample_every_us = (uint64_t)(1e6 * fmax(whole_s, 2 * faults_s) / STORM_SAMPLES);
+    verdict_set_hazards(storm->world, storm_hazards(storm));
     storm_service_start_all(storm);
     boot(storm);
     storm_faults_start(storm);

@@ -35,6 +35,14 @@ enum storm_value {
     STORM_VALUES = STORM_PEERS_MOST + STORM_SAMPLES
 };
 
+enum fault_severity {
+    SEVERITY_NONE,     /* not a fault, or part of normal operation, such as a client that moves */
+    SEVERITY_ORDINARY, /* one thing fails, and then recovers */
+    SEVERITY_SEVERE,
+    SEVERITY_DISHONEST,
+};
+
+enum fault_severity storm_severity(enum setting);
 /* Adds the nodes of a second cluster if SET_ADDRESS_REUSE needs them. */
 void storm_add_others(const struct run *, struct cluster_options *);
 /* Faults hide each other, so this turns off most of those that the user has not set. */

@@ -421,7 +421,7 @@ const struct fault_kind fault_kinds[] = {
     {SET_CHURN_PER_MIN, RATE, begin_leave, start_again, 1, 5, 0},
     {SET_LEAVE, RATE, begin_leave, start_again, 1, 60, 0},
     {SET_PAUSE, RATE, begin_pause, end_pause, 0.5, 40, 0},
-    {SET_STALL, RATE, begin_stall, NULL, 0, 0, 0},
+    {SET_STALL, RATE, begin_stall, NULL, 8, 8, 0},
     {SET_BLOCK, RATE, begin_block, end_block, 0.1, 35, 0},
     {SET_SLOW_CPU, RATE, begin_slow, end_slow, 1, 60, 0},
     {SET_DISK_OLD, CHANCE, NULL, NULL, 0, 0, DISK_OLD},
@@ -460,7 +460,7 @@ const struct fault_kind fault_kinds[] = {
     {SET_SERVICE_REPLACE, RATE, storm_service_end, storm_service_deploy, 0.1, 40, 0},
     {SET_SERVICE_SECOND_ID, RATE, storm_service_add_id, NULL, 0, 0, 0},
     {SET_SERVICE_WEIGHT, RATE, storm_service_set_weight, NULL, 0, 0, 0},
-    {SET_HOST_DEATH, RATE, storm_service_break_host, start_again, 5, 120, 0},
+    {SET_HOST_DEATH, RATE, storm_service_break_host, start_again, 5, FAULT_MAX_S, 0},
     {SET_HOST_ADDRESS, RATE, storm_service_break_host, NULL, 0, 0, 0},
     {SET_ROUTE_LOSS, RATE, storm_service_break_host, storm_service_restore_route, 1, 90, 0},
 };
@@ -494,7 +494,7 @@ static void begin_now(struct storm *storm, struct storm_source *source)
     fault->event.kind = EVENT_FAULT_END;
     fault->node = SIZE_MAX;
     uint64_t length_us = draw_length_us(source);
-    if (!source->kind->begin(storm, fault, &source->random)) {
+    if (!storm_try_fault(storm, fault, length_us)) {
         free(fault);
         return;
     }

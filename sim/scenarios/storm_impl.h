@@ -115,8 +115,11 @@ struct storm {
     size_t visible_count, visible_capacity, samples;
     uint64_t sample_every_us;
     uint64_t began_us;
+    uint64_t fault_end_us; /* when the latest ordinary fault ends */
     bool is_healed;
 };
+
+enum { FAULT_MAX_S = 120 }; /* no kind of fault lasts longer */
 
 /* A kind of fault: which setting controls it, what it does and how long it lasts. */
 struct fault_kind {
@@ -143,6 +146,10 @@ extern const size_t fault_kind_count;
 void storm_schedule(struct storm *, struct storm_event *, uint64_t at_us);
 uint64_t storm_wait_us(struct random *, double per_minute);
 void storm_count(struct storm *, enum setting kind);
+/* Begins the fault, unless the schedule or the state of the cluster does not allow it now. */
+bool storm_try_fault(struct storm *, struct fault *, uint64_t length_us);
+/* Returns the set of enum hazard that follows from the settings. Call this before any fault. */
+unsigned storm_hazards(const struct storm *);
 /* Returns true if the node is running, and not paused, blocked or leaving. */
 bool storm_can_act(const struct storm *, size_t node);
 /* Returns a random node for which storm_can_act returns true, or SIZE_MAX. */

@@ -27,7 +27,6 @@ void check_traffic_result(const struct service_probe *probe)
     listing->pass_count = has_passed ? listing->pass_count + 1 : 0;
     listing->has_response = probe->result != SEEN_SILENT && probe->result != SEEN_NOTHING;
     listing->checked_us = probe->service->services->world->now_us;
-    listing->failed_us = has_passed ? listing->failed_us : listing->checked_us;
     if (has_passed)
         listing->failing_us = 0;
     else if (listing->failing_us == 0) /* a listed failure may date from before a restart */
@@ -77,9 +76,6 @@ static void removal_verify(struct service *service, size_t node, const struct go
     if (traffic_limits_must_stay(service) && node == service->options.node &&
         event->peer.reason == PEER_DOWN_EXPIRED)
         traffic_failed(service, node, I48, "is permanent, but has expired at its own node");
-    service->has_expired |=
-        service_has_ended(service) &&
-        (event->peer.reason == PEER_DOWN_EXPIRED || node == service->options.node);
     if (service_has_ended(service) || service->may_be_lost)
         return;
     if (event->peer.reason == PEER_DOWN_ORPHAN_GRACE && it->seen.is_cut_off &&
@@ -250,9 +246,8 @@ void check_traffic_step(struct services *services)
         /* Each change of the truth gives the nodes new time to notice it. */
         bool has_changed =
             service->server->changed_us + SERVICES_STEP_US >= services->world->now_us;
-        for (size_t node = 0; node < services->nodes; node++)
-            if (has_changed || traffic_limits_must_detect_again(service, node))
-                service->listings[node].stale_us = service->listings[node].stale_limit_us = 0;
+        for (size_t node = 0; has_changed && node < services->nodes; node++)
+            service->listings[node].stale_us = service->listings[node].stale_limit_us = 0;
     }
     for (size_t node = 0; node < services->nodes; node++)
         if (contact_is_steady(services, node, node))

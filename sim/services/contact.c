@@ -13,8 +13,7 @@ static bool node_is_impaired(const struct services *services, size_t index)
     const struct node *node = &world->nodes[index];
     const struct node_loss *loss = world->network.node_loss;
 
-    return !world_is_present(world, index) || node->service_us > 0 || node->is_byzantine ||
-           !node->seen.is_synced ||
+    return !world_is_present(world, index) || node->service_us > 0 || !node->seen.is_synced ||
            (loss != NULL && loss[index].egress + loss[index].ingress > 0) ||
            address_find(&world->addresses, &node->advertised, world->now_us) != index;
 }

@@ -24,8 +24,6 @@ static void life_follow(struct services *services, size_t node)
 
     if (host->life == life)
         return;
-    if (host->life != 0)
-        host->stopped_us = services->world->now_us;
     host->life = life;
     host->impaired_us = services->world->now_us;
     for (size_t i = 0; i < services->count; i++) {

@@ -32,8 +32,6 @@ struct listing {
     struct service_probe probe;
     uint32_t pass_count; /* how many of this node's checks have passed in a row */
     bool has_response;   /* the service responded to the last one */
-    uint64_t failed_us;  /* when one last failed, or 0 */
-    uint64_t at_home_us; /* when its own node last held it, and was in contact with this one */
     uint64_t failing_us; /* since when they have all failed, or 0 */
     uint64_t checked_us; /* when the last one ended */
     bool was_dropped;    /* since the last step, and while the node seemed isolated */
@@ -67,25 +65,22 @@ struct service {
     uint64_t registered_us;     /* time of the first acknowledgement since it was last lost, or 0 */
 
     /* --- What the checker has observed. Each time is 0 until the event has occurred. --- */
-    uint64_t passed_us;              /* when the process last passed a check of any of its IDs */
-    uint64_t interrupted_us;         /* when its check last failed to connect, or no node ran it */
-    uint64_t resumed_us;             /* when a node last adopted or restored it */
-    uint64_t sibling_us;             /* when its process last registered another ID */
-    const struct service *successor; /* the last one that has responded to its check, or NULL */
+    uint64_t passed_us;      /* when the process last passed a check of any of its IDs */
+    uint64_t interrupted_us; /* when its check last failed to connect, or no node ran it */
+    uint64_t resumed_us;     /* when a node last adopted or restored it */
+    uint64_t sibling_us;     /* when its process last registered another ID */
     uint64_t check_count;
     bool is_fooled; /* another process has responded to its check */
     bool has_responded;
     bool was_replaced;
-    bool has_expired; /* a node has removed it after its end */
-    bool is_unsaved;  /* its node has lost data since it started */
+    bool is_unsaved; /* its node has lost data since it started */
 
     /* --- The exceptions that apply to it (traffic_limits.c) --- */
-    bool may_be_lost;       /* until it registers again */
-    bool has_left_home;     /* its own node has failed to reach it, and holds no lease any more */
-    bool may_be_replaced;   /* another ID of its process looks like a successor */
-    bool may_be_overlooked; /* as a successor, because its node failed right after it registered */
-    bool awaits_successor;  /* the process that responds in its place has yet to register */
-    bool is_masked;         /* the registry cannot tell it from its successor */
+    bool may_be_lost;      /* until it registers again */
+    bool has_left_home;    /* its own node has failed to reach it, and holds no lease any more */
+    bool may_be_replaced;  /* another ID of its process looks like a successor */
+    bool awaits_successor; /* the process that responds in its place has yet to register */
+    bool is_masked;        /* the registry cannot tell it from its successor */
     bool is_reported[I48 - I45 + 1]; /* each invariant fails at most once for a service */
 };
 
@@ -94,8 +89,7 @@ struct service_host {
     size_t node;
     struct addr address;
     bool has_no_route, is_isolated;
-    uint64_t life;       /* the start count of its node, or 0 while that is down */
-    uint64_t stopped_us; /* when its node last stopped */
+    uint64_t life; /* the start count of its node, or 0 while that is down */
     /* The last times at which its node had a fault, had no route, and could talk to any other. */
     uint64_t impaired_us, unrouted_us, audible_us;
 };
@@ -195,8 +189,6 @@ void traffic_limits_on_registration(const struct service *);
 bool traffic_limits_is_established(const struct service *);
 /* Returns true if the node has a way to find out that its listing is wrong. */
 bool traffic_limits_can_notice(const struct service *, size_t node);
-/* Returns true if the node has just heard that the home node is alive, although that is gone. */
-bool traffic_limits_must_detect_again(const struct service *, size_t node);
 /* Returns true if the witness must take over the check for the sake of `node`, if necessary. */
 bool traffic_limits_must_help(const struct service *, size_t witness, size_t node);
 /* Return for how long a node may choose a broken service, and omit a working one. */

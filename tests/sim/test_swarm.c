@@ -3,6 +3,8 @@
  * for some seeds */
 #include "sim/swarm.h"
 
+#include "sim/scenarios/storm_impl.h"
+
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -14,7 +16,7 @@ Test(swarm, every_fault_is_drawn_and_left_out)
     struct run run;
 
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        swarm_draw(&run, seed, 0, 5);
+        swarm_draw(&run, seed, 0, 5, SCHEDULE_OVERLAPPING);
         for (size_t i = 0; i < SETTINGS; i++)
             drawn[i] += run.settings.value[i] > 0;
     }
@@ -32,7 +34,7 @@ Test(swarm, what_is_drawn_could_be_typed)
     struct run run;
 
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        swarm_draw(&run, seed, 0, 5);
+        swarm_draw(&run, seed, 0, 5, SCHEDULE_OVERLAPPING);
         for (enum setting i = 0; i < SETTINGS; i++) {
             struct settings settings = {0};
             char assignment[80], error[2000];
@@ -54,7 +56,7 @@ Test(swarm, worlds_are_small_more_often_than_large)
     struct run run;
 
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        swarm_draw(&run, seed, 0, 5);
+        swarm_draw(&run, seed, 0, 5, SCHEDULE_OVERLAPPING);
         cr_assert(run.nodes >= 1 && run.nodes <= 50);
         alone += run.nodes == 1;
         small += run.nodes <= 10;
@@ -63,7 +65,7 @@ Test(swarm, worlds_are_small_more_often_than_large)
     cr_assert_gt(alone, 0);
     cr_assert_gt(small, large);
     cr_assert_gt(large, SEEDS / 10);
-    swarm_draw(&run, 1, 50, 5);
+    swarm_draw(&run, 1, 50, 5, SCHEDULE_OVERLAPPING);
     cr_assert_eq(run.nodes, 50);
 }
 
@@ -74,7 +76,7 @@ Test(swarm, liars_are_fewer_than_a_quorum)
     struct run run;
 
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        swarm_draw(&run, seed, 0, 5);
+        swarm_draw(&run, seed, 0, 5, SCHEDULE_OVERLAPPING);
         size_t liars = setting_count(&run.settings, SET_TRAITORS), half = (run.nodes + 1) / 2;
 
         cr_assert_lt(liars, half < 3 ? half : 3);
@@ -89,10 +91,24 @@ Test(swarm, a_world_is_its_seed)
 {
     struct run once, again, other;
 
-    swarm_draw(&once, 17, 0, 5);
-    swarm_draw(&again, 17, 0, 5);
-    swarm_draw(&other, 18, 0, 5);
+    swarm_draw(&once, 17, 0, 5, SCHEDULE_OVERLAPPING);
+    swarm_draw(&again, 17, 0, 5, SCHEDULE_OVERLAPPING);
+    swarm_draw(&other, 18, 0, 5, SCHEDULE_OVERLAPPING);
     cr_assert_eq(memcmp(once.settings.value, again.settings.value, sizeof(once.settings.value)), 0);
     cr_assert_neq(memcmp(once.settings.value, other.settings.value, sizeof(once.settings.value)),
                   0);
+}
+
+Test(swarm, single_schedule_has_no_hazard)
+{
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        struct run run = {.scenario = scenario_find("storm")};
+        struct cell cell = {.run = &run, .out = &(struct outcome){0}};
+
+        swarm_draw(&run, seed, 1, 10, SCHEDULE_SINGLE);
+        struct cluster *cluster = cell_cluster(&cell);
+        struct storm storm = {.settings = &run.settings, .world = cluster_world(cluster)};
+        cr_assert_eq(storm_hazards(&storm), 0, "seed %lu", (unsigned long)seed);
+        cluster_free(cluster);
+    }
 }

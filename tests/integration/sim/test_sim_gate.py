@@ -33,7 +33,7 @@ class Script:
 
     def seeds(self):
         swarms = [call.split() for call in self.calls if call.startswith("swarm")]
-        return [int(first) + i for _, _, first, _, count in swarms for i in range(int(count))]
+        return [int(first) + i for _, _, first, _, count, *_ in swarms for i in range(int(count))]
 
 
 @pytest.fixture(name="script")
@@ -61,6 +61,13 @@ def test_gate_replaces_open_seeds(script):
     script.run("./stand-in")
     assert before - set(script.seeds()) == {1, 12, 13}
     assert len(set(script.seeds())) == len(before)
+
+
+def test_open_seed_belongs_to_one_schedule(script):
+    script.open_seeds.write_text("I6 | replay 1001 | A.\nI6 | replay 1002 --schedule single | B.\n")
+    script.run("--quick ./stand-in")
+    assert "swarm --first 1001 --seeds 1 --schedule single" in script.calls
+    assert 1002 not in script.seeds()
 
 
 @pytest.mark.parametrize("option", ["", "--quick", "--explore"])

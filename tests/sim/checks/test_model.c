@@ -6,6 +6,7 @@
 #include "sim/scenarios/storm_impl.h"
 
 #include <criterion/criterion.h>
+#include <criterion/redirect.h>
 #include <stdio.h>
 
 enum { TTL_S = 60, KEEP_S = 70, GRACE_S = 30, SPREAD_MS = 1000, SETTLE_MS = 18000 };
@@ -260,28 +261,6 @@ Test(model, returning_peer_is_reported)
     expect_failures(I40, 1);
 }
 
-Test(model, deregistration_is_forgotten_only_after_its_time)
-{
-    send_request(1, REQUEST_DEREGISTER);
-    cluster_isolate(cluster, 0);
-    cluster_run_for(cluster, TTL_S * 1000);
-    list_first_record(1);
-    cr_assert_eq(world->broken[I40], 1);
-    cluster_run_for(cluster, (KEEP_S - TTL_S) * 1000);
-    uint64_t before = world->broken[I40];
-    list_first_record(2);
-    expect_failures(I40, before);
-}
-
-Test(model, forgetting_does_not_excuse_a_record_that_its_home_has_ended)
-{
-    send_request(1, REQUEST_DEREGISTER);
-    cluster_stall(cluster, 0, 100);
-    cluster_run_for(cluster, KEEP_S * 1000);
-    list_first_record(2);
-    expect_failures(I40, 1);
-}
-
 Test(model, wrong_clock_excuses_only_the_restart_of_its_own_node)
 {
     const struct model_peer *peer = world->checks->model.peers;
@@ -314,17 +293,6 @@ Test(model, own_lease_is_lost_when_the_disk_is_replaced_by_a_copy)
     cr_assert_not(is_outdated_at(0, 1));
     cr_assert_eq(peer->replicas[0].lease.write, 0);
     expect_failures(I39, 0);
-}
-
-Test(model, only_the_record_of_a_malicious_home_excuses_a_missing_peer)
-{
-    size_t number = world->checks->model.peers->number;
-
-    checks_on_lie(world, 1);
-    cr_assert_not(exception_is_held_by_liar(world, 2, number));
-    checks_on_lie(world, 0);
-    cr_assert(exception_is_held_by_liar(world, 2, number));
-    expect_failures(I41, 0);
 }
 
 Test(model, early_expiry_is_reported)
@@ -371,4 +339,38 @@ Test(model, starting_node_must_not_claim_convergence_with_an_empty_list)
     cluster_restart(cluster, 2, DISK_NONE);
     model_event(world, 2, &(struct gossip_event){.kind = GOSSIP_EVENT_STATUS, .status = &status});
     expect_failures(I42, 1);
+}
+
+Test(model, unjudged_invariant_is_neither_checked_nor_violated)
+{
+    send_request(1, REQUEST_UPDATE);
+    verdict_set_hazards(world, HAZARD_DISHONESTY);
+    world->asked[I39] = 0;
+    list_first_record(2);
+    cr_assert_eq(world->asked[I39], 0);
+    expect_failures(I39, 0);
+}
+
+Test(model, every_invariant_has_a_class)
+{
+    verdict_set_hazards(world, 0);
+    for (enum invariant i = I_NONE; i < INVARIANTS; i++)
+        cr_assert_not(world->checks->is_unjudged[i], "I%d", (int)i);
+    expect_failures(I39, 0);
+}
+
+Test(model, different_views_name_the_peer_and_each_entry)
+{
+    char text[1000] = "";
+
+    cr_redirect_stderr();
+    cluster_isolate(cluster, 2);
+    send_request(0, REQUEST_DEREGISTER);
+    cr_assert_not(check_views_equal(world, true));
+    fclose(stderr);
+    cr_assert_gt(fread(text, 1, sizeof(text) - 1, cr_get_redirected_stderr()), 0);
+    cr_assert(strstr(world->first_broken, "peer printer"));
+    cr_assert(strstr(text, "printer on n0-n1: deletion, home=n0"), "%s", text);
+    cr_assert(strstr(text, "printer on n2: listed record, home=n0"), "%s", text);
+    expect_failures(I6, 1);
 }

@@ -28,7 +28,6 @@ static void prepare(struct lived *lived, size_t nodes, double faults_s)
     lived->run.settings.value[SET_TTL_S] = 20;
     lived->run.settings.value[SET_HEARTBEAT_S] = 5;
     lived->run.settings.value[SET_ORPHAN_GRACE_S] = 10;
-    lived->run.settings.value[SET_DELETE_KEEP_S] = 20;
     lived->run.settings.value[SET_TRAITORS] = 0;
 }
 
@@ -199,4 +198,50 @@ Test(storm, what_it_measures_is_there)
     cr_assert_eq(lived.value[STORM_ALIVE_LEAST + STORM_SAMPLES / 2], 5);
     /* The simulation begins with six clients, and every node must list all their peers. */
     cr_assert_geq(lived.value[STORM_PEERS_LEAST + STORM_SAMPLES / 2], 6);
+}
+
+Test(storm, settings_decide_which_classes_are_judged)
+{
+    static const struct {
+        enum setting setting;
+        double value;
+        bool judges_clients, judges_bounds;
+    } rows[] = {
+        {SET_CLIENT_MOVE, 10, true, true},
+        {SET_SCHEDULE, SCHEDULE_OVERLAPPING, true, false},
+        {SET_CLOCK_JUMP_HOUR, 0.001, true, false},
+        {SET_LOSS, 0.1, true, false},
+        {SET_PROCESSOR, 0.5, true, false},
+        {SET_DELETE_KEEP_S, 20, false, false},
+        {SET_WITHHOLD, 0.001, false, false},
+        {SET_DISK_COPIED, 0.001, false, false},
+    };
+
+    for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++) {
+        struct lived lived;
+
+        prepare(&lived, 3, 20);
+        lived.run.settings.value[SET_SERVICES] = 1;
+        lived.run.settings.value[SET_CRASH] = 0.001;
+        lived.run.settings.value[SET_SCHEDULE] = SCHEDULE_SINGLE;
+        lived.run.settings.value[rows[i].setting] = rows[i].value;
+        live(&lived, 1);
+        cr_assert(lived.out.asked[I1] > 0 && lived.out.asked[I6] > 0, "row %zu", i);
+        cr_assert_eq(lived.out.asked[I39] > 0, rows[i].judges_clients, "row %zu", i);
+        cr_assert_eq(lived.out.asked[I45] > 0, rows[i].judges_bounds, "row %zu", i);
+    }
+}
+
+/* A stall counts as 8 s, so faults begin at about 30, 68 and 106 s. */
+Test(storm, single_schedule_keeps_faults_apart)
+{
+    struct lived lived;
+
+    prepare(&lived, 3, 140);
+    lived.run.settings.value[SET_STALL] = 600;
+    lived.run.settings.value[SET_SCHEDULE] = SCHEDULE_SINGLE;
+    live(&lived, 1);
+    cr_assert_eq(times(&lived, SET_STALL), 3);
+    for (size_t i = 0; i < fault_kind_count; i++)
+        cr_assert_leq(fault_kinds[i].most_s, FAULT_MAX_S);
 }
