@@ -248,7 +248,8 @@ void settings_to_config(const struct settings *settings, struct gossip_config *c
     config->suspicion_min_ms = (uint32_t)setting(settings, SET_SUSPICION_MIN_MS);
     config->suspicion_max_factor = (uint32_t)setting(settings, SET_SUSPICION_FACTOR);
     config->orphan_grace_ms = (uint32_t)(setting(settings, SET_ORPHAN_GRACE_S) * 1000);
-    config->grace_follows_ttl = config->orphan_grace_ms == ORPHAN_GRACE_MS;
+    config->grace_follows_ttl =
+        !settings->is_given[SET_ORPHAN_GRACE_S] && config->orphan_grace_ms == ORPHAN_GRACE_MS;
     config->delete_keep_min_ms = (uint32_t)(setting(settings, SET_DELETE_KEEP_S) * 1000);
     config->old_member_forget_ms = (uint64_t)(setting(settings, SET_FORGET_S) * 1000);
     config->egress_bytes_per_s = (uint32_t)(setting(settings, SET_EGRESS_KB_S) * 1024);
@@ -373,7 +374,7 @@ static bool set_number(struct settings *settings, enum setting which, const stru
     const char *unit = alias != NULL ? alias->unit : info->unit;
     double factor = alias != NULL ? alias->factor : 1;
     char *end = NULL;
-    double value = strtod(text, &end) * factor;
+    double value = number_parse(text, unit, &end) * factor;
 
     if (alias != NULL)
         /* Remove rounding errors: 0.29 s must be exactly 290 ms. */
@@ -442,6 +443,11 @@ bool settings_set(struct settings *settings, const char *assignment, const struc
         snprintf(error, error_bytes, "--set %s requires a value: use --set %s=VALUE", assignment,
                  assignment);
         return false;
+    }
+    if (which == SET_ORPHAN_GRACE_S && strcmp(equals + 1, "auto") == 0) {
+        settings->value[which] = table[which].usual;
+        settings->is_given[which] = false;
+        return true;
     }
     bool is_set = table[which].choices != NULL
                       ? set_choice(settings, which, equals + 1, error, error_bytes)

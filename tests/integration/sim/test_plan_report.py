@@ -106,6 +106,11 @@ def test_long_plan_estimates_its_time_from_the_start(tmp_path, repetitions):
     assert ("--repetitions 1" in text) == (repetitions != "1") and text.count("elapsed") == 1
 
 
+@pytest.mark.parametrize("value, grace_s", [("90", 90), ("1m", 60), ("auto", 150)])
+def test_orphan_grace_means_the_same_as_for_a_node(value, grace_s):
+    assert grace_s < hidden_s("12:00 cut B 3m", "--orphan-grace", value) < grace_s + 10
+
+
 def test_duration_accepts_units():
     assert report("idle", "--nodes", 3, "--duration", "1m1s")["duration_s"] == 61
     assert "invalid value '1x'" in sim("run", "idle", "--duration", "1x", status=1).stderr
