@@ -274,10 +274,10 @@ enum stop_order rejoin_stop_order(const struct gossip *g)
             continue;
         if (life->stopped_wall_ms > g->members->own_stopped_wall_ms)
             return STOP_EARLIER;
-        if (life->stopped_wall_ms != 0)
-            order = STOP_LAST;
-        else if (is_saved(g, member) || life->epoch + g->config.orphan_grace_ms / 1000 < g->epoch)
+        if (life->stopped_wall_ms == 0 &&
+            (is_saved(g, member) || life->epoch + g->config.orphan_grace_ms / 1000 < g->epoch))
             return STOP_EARLIER;
+        order = STOP_LAST;
     }
     return order;
 }

@@ -162,13 +162,13 @@ Test(returning, member_with_old_copies_does_not_outdate_recent_ones)
     expect_after(LATER_MS, true);
 }
 
-Test(returning, reinstalled_node_neither_confirms_nor_outdates_old_copies)
+Test(returning, last_node_with_data_restores_old_copies_beside_a_reinstalled_one)
 {
     boot(BIND_ANY, false);
     stop_all_for(LONG_MS);
     cluster_restart(c, HOME, DISK_NONE);
     cluster_start(c, OTHER);
-    expect_after(SETTLE_MS, false);
+    expect_after(SETTLE_MS, true);
     cluster_start(c, AWAY);
     expect_after(SETTLE_MS, true);
 }
