@@ -115,7 +115,6 @@ void resolve_on_lease_timer(struct gossip *g, struct lease *lease)
 
 void resolve_on_machine(struct gossip *g)
 {
-    g->members->lacks_machine = false; /* the pass finds out again */
     g->leases->machine_next = g->leases->count;
     timer_set(&g->timers, &g->leases->machine_timer, TIMER_MACHINE, g->now.mono_ms);
 }

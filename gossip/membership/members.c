@@ -277,6 +277,7 @@ static void members_review_machines(struct gossip *g)
 {
     if (!LIST_EMPTY(&g->members->in_maintenance) || g->members->lacks_machine)
         notice_leave(g, (struct notice){.kind = NOTICE_MACHINE});
+    g->members->lacks_machine = false; /* the review of our records finds out again */
 }
 
 void member_tally(const struct gossip *g, struct member *member, int by)
