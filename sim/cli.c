@@ -48,6 +48,7 @@ enum option {
     OPTION_SEEDS,
     OPTION_FIRST,
     OPTION_MINUTES,
+    OPTION_SCHEDULE,
     OPTIONS
 };
 
@@ -78,6 +79,7 @@ static const struct option_info {
     [OPTION_SEEDS] = {"--seeds", AT(CLI_SWARM), false, false},
     [OPTION_FIRST] = {"--first", AT(CLI_SWARM), false, false},
     [OPTION_MINUTES] = {"--minutes", AT(CLI_SWARM) | AT(CLI_REPLAY), false, false},
+    [OPTION_SCHEDULE] = {"--schedule", AT(CLI_SWARM) | AT(CLI_REPLAY), false, false},
 };
 
 /* The words of the command line before they are interpreted. They are collected first, because
@@ -254,6 +256,15 @@ static bool read_setting(struct cli *cli, const char *name, const char *text)
            cli_error("%s", error);
 }
 
+static bool read_schedule(struct cli *cli, const char *text)
+{
+    char error[2 * CLI_VALUES_BYTES], assignment[CLI_VALUES_BYTES];
+
+    snprintf(assignment, sizeof(assignment), "schedule=%s", text);
+    return settings_set(&cli->settings, assignment, NULL, error, sizeof(error)) ||
+           cli_error("%s", error);
+}
+
 static bool read_option(struct cli *cli, enum option option, const char *setting, const char *text)
 {
     const char *name = options[option].name;
@@ -276,6 +287,7 @@ static bool read_option(struct cli *cli, enum option option, const char *setting
     case OPTION_SEEDS: return read_whole(name, text, 1, UINT64_MAX, &cli->seeds);
     case OPTION_FIRST: return read_whole(name, text, 1, UINT64_MAX, &cli->first);
     case OPTION_MINUTES: return cli_read_number(name, text, "min", 0.01, 1e6, &cli->minutes);
+    case OPTION_SCHEDULE: return read_schedule(cli, text);
     case OPTIONS: break;
     }
     return true;

@@ -89,6 +89,8 @@ static const char swarm_text[] =
     "  --first N      Seed of the first run; later runs count up from it (default: 1)\n"
     "  --minutes M    Simulated minutes per run (default: 10)\n"
     "  --nodes N      Number of nodes (default: chosen at random)\n"
+    "  --schedule S   overlapping (default): any faults at once. single: one ordinary fault at\n"
+    "                 a time in a small cluster, so that time limits are checked too\n"
     "  --workers N    Number of runs in parallel (default: one per CPU core)\n"
     "  --no-memo      Make every node verify signatures and decrypt packets itself\n"
     "  --json FILE    Write the totals as one JSON object\n"
@@ -108,7 +110,8 @@ static const char replay_text[] =
     "With a URL copied from the /sim page, it repeats the run shown on that page and continues\n"
     "for another 30 seconds.\n"
     "\n"
-    "  --minutes M, --nodes N    Use the same values as in the `swarm` command\n"
+    "  --minutes M, --nodes N, --schedule S\n"
+    "                            Use the same values as in the `swarm` command\n"
     "  --trace FILE              Write one line per event (see `aurora-sim help trace`)\n"
     "  --no-memo                 Make every node verify signatures and decrypt packets itself\n"
     "\n"
@@ -123,7 +126,9 @@ static const char settings_text[] =
     "the NAME of a scenario, it lists only that scenario's settings and defaults.\n";
 
 static const char checks_text[] =
-    "These invariants must hold in every simulation run. The JSON report marks each one as\n"
+    "A run with random faults checks only what Aurora promises under its settings. Most time\n"
+    "limits need --schedule single. Guarantees to clients need honest members, unique keys, and\n"
+    "faults that end a minute before delete_keep_s. The JSON report marks each invariant as\n"
     "held, broken or not checked. A peer's home node is the node that owns its lease.\n"
     "\n"
     "  I1   While a node runs, the (epoch, version) it has applied from a log never decreases\n"
