@@ -10,8 +10,8 @@ export class AuroraError extends Error {
    *   & {isUnheard?: boolean}} [more]
    */
   constructor(code, message, more = {}) {
-    /* Only errors about a node quote its URL. A peer's own message stays as it is. */
-    super(more.peerId || typeof message !== 'string' ? message : redacted(message),
+    /* Only the node's URL is redacted, because the rest may be a worker's own text. */
+    super(more.endpoint && message ? String(message).replaceAll(more.endpoint, redacted) : message,
       more.cause === undefined ? undefined : { cause: more.cause });
     this.name = 'AuroraError';
     this.code = code;
@@ -27,9 +27,9 @@ export class AuroraError extends Error {
 }
 
 /** Hides access tokens by their form, because a mistyped URL can have one anywhere.
- * @param {string} text */
-function redacted(text) {
-  return text.replace(/eyJ[\w-]{8,256}\.[\w.-]*/g, '...');
+ * @param {string} url */
+export function redacted(url) {
+  return url.replace(/eyJ[\w-]{8,256}\.[\w.-]*/g, '...');
 }
 
 /* Errors caused by the node, not by the request, so another node may succeed. */

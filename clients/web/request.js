@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* request.js - sends HTTP requests to a node, with limits on time and size */
 import { dispatcherFor } from './addresses.js';
-import { AuroraError, faultOf, invalid } from './error.js';
+import { AuroraError, faultOf, invalid, redacted } from './error.js';
 import { isNode } from './host.js';
 import { clearTimer, onAbort, setTimer } from './timers.js';
 
@@ -28,8 +28,8 @@ export function endpointOf(endpoint) {
     url = new URL(HOST_AND_PORT.test(text) ? `http://${text}`
       : HOST_ALONE.test(text) ? `http://${text}:${HTTP_PORT}` : text);
   } catch {
-    throw invalid('endpoint', `"${String(endpoint).slice(0, REASON_MAX_CHARS)}" is not a valid ` +
-      'node URL, such as http://127.0.0.1:4780');
+    const shown = redacted(String(endpoint)).slice(0, REASON_MAX_CHARS);
+    throw invalid('endpoint', `"${shown}" is not a valid node URL, such as http://127.0.0.1:4780`);
   }
   if (url.protocol !== 'http:' && url.protocol !== 'https:')
     throw invalid('endpoint', `must begin with http: or https:, not ${url.protocol}`);

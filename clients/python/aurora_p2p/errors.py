@@ -15,9 +15,9 @@ import requests
 log = logging.getLogger("aurora.p2p")  # shared by all modules
 
 
-def redacted(text: str) -> str:
+def redacted(url: str) -> str:
     """Hides access tokens by their form, because a mistyped URL can have one anywhere."""
-    return re.sub(r"eyJ[\w-]{8,256}\.[\w.-]+", "...", text)
+    return re.sub(r"eyJ[\w-]{8,256}\.[\w.-]+", "...", url)
 
 
 class AuroraError(requests.RequestException):
@@ -27,8 +27,11 @@ class AuroraError(requests.RequestException):
     may_succeed_elsewhere = False  # True if another node may accept the same request
 
     def __init__(self, message: str) -> None:
-        self.message = redacted(message) if isinstance(message, str) else message
-        super().__init__(self.message)
+        # An error about a node begins with its URL. The rest may be a worker's own text.
+        if isinstance(message, str):
+            message = re.sub(r"(?i)^https?://\S+: ", lambda url: redacted(url[0]), message)
+        super().__init__(message)
+        self.message = message
 
     def __str__(self) -> str:
         return self.message

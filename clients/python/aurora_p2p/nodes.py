@@ -70,7 +70,8 @@ def _checked(url: str) -> str:
         is_fine = False
     if not is_fine or not url.isprintable():
         raise AuroraArgumentError(
-            f"discovery_url: {url!r} is not a valid node URL, such as http://127.0.0.1:4780"
+            f"discovery_url: {redacted(url)!r} is not a valid node URL, "
+            "such as http://127.0.0.1:4780"
         )
     return url.rstrip("/")
 
@@ -82,7 +83,7 @@ def urls_of(*given: str | Sequence[str] | None) -> list[str]:
     for one in given:
         for text in [one] if isinstance(one, str) else list(one or []):
             if not isinstance(text, str):
-                raise AuroraArgumentError(f"discovery_url: {text!r} is not a string")
+                raise AuroraArgumentError(f"discovery_url: {redacted(repr(text))} is not a string")
             found += [_checked(url) for url in text.replace(",", " ").split()]
     if not found:
         raise AuroraArgumentError("discovery_url: at least one node URL is required")
@@ -106,7 +107,7 @@ def explained(error: BaseException, url: str) -> AuroraError:
     if isinstance(error, OSError):
         return AuroraUnavailable(f"{url}: {error}")
     if isinstance(error, UnicodeError):
-        return AuroraArgumentError(f"discovery_url: {url}: {error}")
+        return AuroraArgumentError(f"discovery_url: {redacted(url)}: {error}")
     return AuroraProtocolError(f"{url}: invalid HTTP response: {error!r:.200}")
 
 

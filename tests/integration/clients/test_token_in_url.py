@@ -57,3 +57,16 @@ def test_token_in_url_is_used_and_never_shown(cluster: Cluster) -> None:
         results = [word for word in run.stdout.split() if word in ("found", "failed")]
         assert results == ["found"] * len(good) + ["failed"] * len(bad), run.stderr
         assert not any(part[:20] in run.stdout + run.stderr for part in token.split("."))
+
+
+def test_token_in_a_programs_own_text_is_kept() -> None:
+    text = "sign in at https://example.net/?ticket=eyJhbGciOiJIUzI1NiJ9.e30.c2lnbmF0dXJl"
+    python = f"""import aurora_p2p
+print(aurora_p2p.AuroraRefused('http://node', 502, '{text}', 'failed', 'worker'))
+print(aurora_p2p.AuroraError('{text}'))"""
+    web = f"""import {{ AuroraError }} from '{(CLIENTS / "web" / "aurora.js").as_uri()}';
+console.log(new AuroraError('failed', '{text}', {{ endpoint: 'http://node' }}).message);
+console.log(new AuroraError('failed', '{text}').message);"""
+    for command in ([sys.executable, "-c", python], ["node", "--input-type=module", "-e", web]):
+        output = subprocess.check_output(command, cwd=CLIENTS / "python", text=True, timeout=120)
+        assert output.count(text) == 2, output
