@@ -88,6 +88,8 @@ groups:
         expr: >
           sum by (instance, status) (rate(aurora_http_responses_total{status=~"429|503"}[3m])) > 0.1
           unless on (instance) min_over_time(aurora_converged[4m]) == 0
+          unless on (instance, status) rate(aurora_http_responses_total{status="503"}[3m])
+          - ignoring (status) group_left rate(aurora_http_problem_reports_total[3m]) <= 0.1
         for: 4m
         labels: {severity: warning}
         annotations:

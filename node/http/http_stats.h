@@ -26,7 +26,7 @@
 
 #define HTTP_STATUS_FIRST 100
 
-#define HTTP_STATS_OTHERS 32
+#define HTTP_STATS_OTHERS 40
 
 struct http_stats {
 #define HTTP_STATS_COUNTER(name, help) atomic_uint_fast64_t name;

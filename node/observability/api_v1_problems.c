@@ -115,6 +115,8 @@ void api_v1_problems(struct api *api, const struct api_call *call)
     writer_array_close(&json);
     api_json_end(&json);
     mem_free(list.items);
+    if (error != NULL) /* lets alert rules tell this 503 from an overloaded node's */
+        api_count(api, problem_reports);
     api_answer_scratch(api, call->exchange,
                        (struct api_answer){.status = error == NULL ? 200 : 503,
                                            .is_about_peers = true,

@@ -11,6 +11,7 @@
     X(cache_hits, "Peer queries served from the cache")                              \
     X(cache_misses, "Peer queries not served from the cache")                        \
     X(paced, "Requests rejected with 429 by a per-client rate limit")                \
+    X(problem_reports, "Responses of /v1/problems with status 503")                  \
     X(refused, "Requests rejected with 429 for any reason")                          \
     X(waits_timed_out, "Requests that timed out with 504 while waiting for a reply") \
     X(watch_opened, "Watch streams opened")                                          \

@@ -210,6 +210,7 @@ Test(problems, crash_stays_one_problem_after_its_loss_has_expired)
     cr_assert(answers("GET", "/v1/problems", NULL, 200, "\"summary\":\"down: 1 lost\""));
     seconds_pass(1);
     cr_assert(answers("GET", "/v1/problems", NULL, 503, "\"cause\":\"web-1: expired"));
+    cr_assert_eq(stat_read(api_stat(stage->api.http.stats, problem_reports)), 1);
     seconds_pass(3700);
     cr_assert(problem_has("web", "{\"status\":\"absent\",\"machine\":\"n2\",\"duration_s\":4000}"));
     cr_assert_eq(count_of(log_heard(), "service=web"), 1);

@@ -122,6 +122,11 @@ tests:
       - {series: 'aurora_http_responses_total{instance="c",status="503"}', values: '0x9 900x20'}
       - {series: 'aurora_http_responses_total{instance="isolated",status="503"}', values: '0+60x20'}
       - {series: 'aurora_converged{instance="isolated"}', values: '0x20'}
+      - {series: 'aurora_http_problem_reports_total{instance="a"}', values: '0+60x20'}
+      - {series: 'aurora_http_responses_total{instance="a",status="503"}', values: '0+60x20'}
+      - {series: 'aurora_http_problem_reports_total{instance="busy"}', values: '0+60x20'}
+      - {series: 'aurora_http_responses_total{instance="busy",status="503"}', values: '0+90x20'}
+      - {series: 'aurora_http_responses_total{instance="older",status="503"}', values: '0+60x20'}
       - {series: 'aurora_members{instance="a",state="unreachable"}', values: '0x5 1x15'}
       - {series: 'aurora_drops_total{instance="a",reason="unknown_key"}', values: '0x5 1+6x8 49x30'}
       - {series: 'aurora_drops_total{instance="b",reason="unknown_key"}', values: '0x8 40x30'}
@@ -133,6 +138,14 @@ tests:
           - exp_labels: {severity: warning, instance: a, status: "429"}
             exp_annotations:
               summary: Node a is rejecting requests with status 429
+              runbook_url: docs/operate/alerts.md#auroraregistrationsrefused
+          - exp_labels: {severity: warning, instance: busy, status: "503"}
+            exp_annotations:
+              summary: Node busy is rejecting requests with status 503
+              runbook_url: docs/operate/alerts.md#auroraregistrationsrefused
+          - exp_labels: {severity: warning, instance: older, status: "503"}
+            exp_annotations:
+              summary: Node older is rejecting requests with status 503
               runbook_url: docs/operate/alerts.md#auroraregistrationsrefused
       - eval_time: 15m
         alertname: AuroraUnreachableMember
