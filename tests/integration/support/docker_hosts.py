@@ -58,8 +58,13 @@ umount --recursive /sys
 mount -t sysfs none /sys
 mount -t tmpfs none /sys/fs/cgroup
 eval "$MOUNT_CGROUPS"
+# The checkout and the build may be inside the folders that are hidden here.
+mount --mkdir --bind "{ROOT}" $FOLDER/.checkout
+mount --mkdir --bind "{BUILD}" $FOLDER/.build
 for each in /run /var /opt /dev/shm; do mount -t tmpfs -o mode=755 none $each; done
 mkdir /var/lib /var/log /var/tmp
+mount --mkdir --move $FOLDER/.checkout "{ROOT}"
+mount --mkdir --move $FOLDER/.build "{BUILD}"
 ln -s /run /var/run
 mount --bind /proc/sys/net /proc/sys/net
 mount --rbind -o ro /proc/sys /proc/sys
