@@ -97,3 +97,10 @@ def test_post_without_a_response_is_not_repeated(site):
     """Proxies are most willing to repeat a request without a body, on a reused connection."""
     results = [site.send(proxy, "POST", "/drop", body) for proxy in PORTS for body in ("", "order")]
     assert not [one for one in results if not one.error or len(site.connections(one)) != 1]
+
+
+def test_one_get_without_a_response_does_not_disable_the_service(site):
+    """A proxy may repeat it at every instance, and count a failure for each."""
+    for proxy in PORTS:
+        assert site.send(proxy, "GET", "/drop", timeout_s=DELAYED_S).error
+        assert not site.send(proxy).error, proxy
