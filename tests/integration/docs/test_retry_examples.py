@@ -5,6 +5,7 @@ import contextlib
 import http.server
 import os
 import shutil
+import signal
 import socket
 import subprocess
 import sys
@@ -19,6 +20,12 @@ from python_stage import CLIENT
 pytestmark = pytest.mark.extended("needs Node.js")
 
 PROGRAMS = {"python": (sys.executable, "main.py"), "javascript": ("node", "main.mjs")}
+# The start of the example's call, and a line that connects once and then kills the node.
+EARLIER_CALLS = {
+    "python": ("connection = connect(", "connect('web').close(); os.kill({pid}, 9)\n"),
+    "javascript": ("const options =",
+                   "(await connect('web')).createConnection().end(); process.kill({pid}, 9);\n"),
+}
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -59,8 +66,8 @@ def test_example_retries_only_failed_connections(cluster, tmp_path, server, fail
     shutil.copytree(harness.BUILD / "web", tmp_path / "node_modules" / "aurora-p2p")
     environment = {**os.environ, "AURORA_NODE": node.http, "PYTHONPATH": str(CLIENT)}
 
-    def run(method):
-        text = example(f"retry-{language}").replace("GET", method)
+    def run(method, edit=("", "")):
+        text = example(f"retry-{language}").replace("GET", method).replace(*edit)
         (tmp_path / PROGRAMS[language][1]).write_text(text)
         return subprocess.run(PROGRAMS[language], cwd=tmp_path, env=environment, timeout=40,
                               capture_output=True, text=True, check=False)  # fmt: skip
@@ -75,3 +82,12 @@ def test_example_retries_only_failed_connections(cluster, tmp_path, server, fail
     assert (done.returncode, done.stdout.strip()) == (0, "hello"), done.stderr
     assert run("POST").returncode != 0
     assert server.methods == ["GET", "POST"]
+
+    # A program that has made one call keeps working without its node.
+    for port in failed_ports:
+        assert node.register(f"failed-{port}", ["other"], port, "127.0.0.1").ok
+    call, earlier_call = EARLIER_CALLS[language]
+    done = run("GET", (call, earlier_call.format(pid=node.process.pid) + call))
+    assert (done.returncode, done.stdout.strip()) == (0, "hello"), done.stderr
+    assert node.process.wait(40) == -signal.SIGKILL
+    node.kill()
