@@ -74,11 +74,10 @@ def test_make_install_and_the_steps_of_the_manual(host):
         f"DESTDIR={host.folder}", "PREFIX=/usr/local")  # fmt: skip
     host.sh("set -e\n" + steps.replace("sudo ", ""))
     check_boots(host, BIN)
-    # The host has no /etc/alternatives, and so no awk.
-    assert "awk is not installed" in host.sh(f"make -C {ROOT} uninstall PURGE=1 2>&1", status=2)
-    host.sh(f"ln -s {os.path.realpath('/usr/bin/awk')} /usr/local/bin/awk")
     host.sh(f"make -C {ROOT} uninstall PURGE=1")
     assert host.sh("find /etc /var/lib /usr/local -name '*aurora*'") == ""
+    host.sh("rm /etc/alternatives/awk")
+    assert "awk is not installed" in host.sh(f"make -C {ROOT} uninstall 2>&1", status=2)
     assert host.sh("systemctl list-units -q --state=active 'aurora*'") == ""
 
 

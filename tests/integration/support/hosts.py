@@ -103,6 +103,8 @@ class Host:
             os.chown(folder / "run" / name, uid, uid)
         for name in ("bin", "sbin", "lib", "lib64"):
             (folder / "root" / name).symlink_to(f"usr/{name}")
+        (folder / "etc/alternatives").mkdir()
+        (folder / "etc/alternatives/awk").symlink_to(Path("/usr/bin/awk").resolve())
         for name in DEVICES:
             (folder / "root/dev" / name).touch()
         (folder / "root/dev/ptmx").symlink_to("pts/ptmx")
