@@ -8,6 +8,7 @@ import os
 import pathlib
 import shutil
 import signal
+import socket
 import subprocess
 import tempfile
 import threading
@@ -60,9 +61,21 @@ def command(data: pathlib.Path, *words: str) -> Iterator[Running]:
             print(*running.err, sep="\n")
 
 
-def test_commands_follow_changes_of_tls_certificate_and_port(cluster: Cluster) -> None:
+@pytest.fixture
+def ports() -> Iterator[list[int]]:
+    """A node can listen on these two ports, but no outgoing connection can take them."""
+    with socket.socket() as first, socket.socket() as second:
+        for holder in first, second:
+            holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            holder.bind(("127.0.0.1", 0))
+        yield [first.getsockname()[1], second.getsockname()[1]]
+
+
+def test_commands_follow_changes_of_tls_certificate_and_port(
+    cluster: Cluster, ports: list[int]
+) -> None:
     tokens, tls = token_options(cluster), tls_options(cluster, "first")
-    first, second = (["--http", f"127.0.0.1:{free_port()}"] for _ in range(2))
+    first, second = (["--http", f"127.0.0.1:{port}"] for port in ports)
     node = cluster.add("n0", tokens + first)
     changes = [first, first + tls, first + tls_options(cluster, "second"), second + tls, second, []]
     with (command(node.data, *RUN) as run, command(node.data, *SERVE) as serve,
