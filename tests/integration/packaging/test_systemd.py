@@ -77,7 +77,7 @@ def test_make_install_and_the_steps_of_the_manual(host):
     host.sh(f"make -C {ROOT} uninstall PURGE=1")
     assert host.sh("find /etc /var/lib /usr/local -name '*aurora*'") == ""
     host.sh("rm /etc/alternatives/awk")
-    assert "awk is not installed" in host.sh(f"make -C {ROOT} uninstall", status=2)
+    assert "awk is not installed" in host.sh(f"make -C {ROOT} uninstall 2>&1")
     assert host.sh("systemctl list-units -q --state=active 'aurora*'") == ""
 
 
