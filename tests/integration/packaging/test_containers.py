@@ -37,6 +37,7 @@ log_driver = "k8s-file"
 [engine]
 cgroup_manager = "cgroupfs"
 events_logger = "file"
+helper_binaries_dir = ["/run/helpers", "/usr/lib/podman"]
 runtime = "runc"
 [network]
 network_backend = "netavark"
@@ -47,6 +48,14 @@ STORAGE_CONF = """
 driver = "vfs"
 runroot = "/run/storage"
 graphroot = "/var/lib/storage"
+"""
+# A bridge without a fixed MAC address uses the lowest one of its ports. A new container can then
+# cut off the others until their ARP entries expire. On a real host, udev sets a fixed address.
+NETAVARK_WRAPPER = """#!/bin/sh
+/usr/lib/podman/netavark "$@" || exit
+ip -brief link show type bridge | while read -r name _ mac _; do
+    ip link set "$name" address "$mac" || exit
+done
 """
 
 
@@ -143,6 +152,7 @@ def podman(machine):
                            ("CONTAINERS_STORAGE_CONF", STORAGE_CONF)):
         machine.variables[variable] = str(machine.folder / variable)
         (machine.folder / variable).write_text(text)
+    machine.do("install", "-D", "/dev/stdin", "/run/helpers/netavark", input=NETAVARK_WRAPPER)
     (machine.folder / "bin/docker").symlink_to(shutil.which("podman"))
     stage = machine.folder / "stage"
     run(ROOT / "packaging/image", BUILD, stage / "image")
