@@ -79,7 +79,8 @@ USES_scenario := sim jobs gossip crypto base
 USES_node   := node jobs gossip http crypto base
 USES_tools  := tools gossip http crypto base
 USES_fuzz   := node jobs sim tools gossip http crypto base
-LENT_fuzz   := tests/node/http_stage.c tests/node/frames.c # helpers from another folder's tests
+# Helpers from another folder's tests.
+LENT_fuzz   := tests/node/http_stage.c tests/node/frames.c tests/node/fixed_uptime.c
 LENT_node   := tests/gossip/samples.c tests/gossip/cast.c tests/gossip/lone.c
 LENT_gossip := tests/scenario/scene.c
 LENT_sim    := tests/scenario/scene.c

@@ -29,9 +29,15 @@ static void ignore(void *context)
 
 void stage_event(struct http_stage *stage, struct gossip_event event)
 {
+    bool detects_stalls = stage->api.running_ms != 0;
+
     event.mono_ms = stage->mono_ms;
     event.wall_ms = stage->wall_ms;
     api_on_event(&stage->api, &event);
+    /* A status event turns on the detection of stalls, which reads the real clock. A slow machine,
+     * or much simulated time, would then freeze the node. A test of stalls sets running_ms. */
+    if (!detects_stalls)
+        stage->api.running_ms = 0;
     gossip_event_release(&event);
 }
 
