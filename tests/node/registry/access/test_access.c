@@ -161,6 +161,25 @@ Test(access, wishes_that_cannot_be_granted_are_explained)
     }
 }
 
+/* Returns the name that a node gives to the user who runs the test, or NULL for `nobody`, who
+ * stands for all users outside a container. A user who is not in /etc/passwd has only a number. */
+static const char *own_user_name(void)
+{
+    static char name[CLAIMS_USER_SIZE];
+    FILE *users = fopen("/etc/passwd", "re");
+    const struct passwd *user;
+
+    cr_assert_not_null(users);
+    while ((user = fgetpwent(users)) != NULL && user->pw_uid != geteuid())
+        ;
+    if (user != NULL)
+        snprintf(name, sizeof name, "%s", user->pw_name);
+    else
+        snprintf(name, sizeof name, "user %u", (unsigned)geteuid());
+    fclose(users);
+    return geteuid() != 65534 ? name : NULL;
+}
+
 Test(access, the_log_names_the_user_who_had_a_token_made)
 {
     struct access *access = access_with("c", 1, 0);
@@ -182,10 +201,10 @@ Test(access, the_log_names_the_user_who_had_a_token_made)
     log_listen(LOG_LEVEL_INFO, LOG_FORMAT_TEXT);
     cr_assert(grant_write(access, &claims, NOW_S, &json));
     const char *said = log_heard();
-    const struct passwd *user = getpwuid(getuid());
-    snprintf(name, sizeof name, "by=\"%s on this machine\"", user->pw_name);
+    const char *user = own_user_name();
+    snprintf(name, sizeof name, "by=\"%s on this machine\"", user ? user : "an administrator");
     cr_assert(strstr(said, name) != NULL, "%s", said);
-    snprintf(name, sizeof name, "name=\"%s on ", user->pw_name);
+    snprintf(name, sizeof name, "name=\"%s on ", user ? user : "administrator");
     cr_assert(strstr(said, name) != NULL, "%s", said);
     access_free(access);
 }
