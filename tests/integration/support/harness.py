@@ -18,6 +18,10 @@ import time
 import requests
 
 import crashes
+import user_settings
+
+# Here, and not in conftest.py, so that it also covers the scripts that start nodes.
+user_settings.remove()
 
 BUILD = pathlib.Path(os.environ.get("AURORA_BUILD", "build")).resolve()
 NODE = pathlib.Path(os.environ.get("AURORA_TEST_NODE", BUILD / "aurora-node")).resolve()
