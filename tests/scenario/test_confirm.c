@@ -71,7 +71,7 @@ static size_t stale_reads(struct cluster *c, const struct database *db)
 
 static struct database database_new(const struct cluster *c)
 {
-    cr_log_info("seed %lu", (unsigned long)cluster_seed(c));
+    printf("seed %lu\n", (unsigned long)cluster_seed(c));
     return (struct database){.random = random_stream(cluster_seed(c), 'c')};
 }
 

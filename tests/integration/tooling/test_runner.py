@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import pathlib
+import re
 import shutil
 import sys
 from typing import List, Tuple
@@ -88,7 +89,7 @@ def test_known():
 """
     absent = 'import pytest\npytest.importorskip("absent", reason="absent is not installed")\n'
     status, lines = run_suite(tmp_path, source, test_b=absent)
-    assert status == 0
+    assert status == 0 and not commands_in(lines)
     assert sorted(lines[-7:-1]) == [
         "flaky: suite/test_a.py::test_flaky[a]",
         "flaky: suite/test_a.py::test_flaky[b@c]",
@@ -215,6 +216,84 @@ def test_a_hanging_program_shows_progress_and_is_killed(tmp_path, program) -> No
 def test_an_invalid_timeout_is_reported(tmp_path, value) -> None:
     done = ended(HERE.parents[1] / "run", tmp_path, env=environment(AURORA_TEST_TIMEOUT=value))
     assert done.returncode == 1 and done.stderr.startswith(f"AURORA_TEST_TIMEOUT: '{value}'")
+
+
+# --- The output after a failure ---
+
+NOISY_PYTEST = """
+import warnings
+
+def test_good():
+    print("good output")
+    warnings.warn("good warning")
+
+@pytest.mark.parametrize("name", ["it's a b"])
+def test_bad(name):
+    print("bad output")
+    assert os.environ.get("SEED") != "7"
+"""
+NOISY_CRITERION = """
+#include <criterion/criterion.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+static void crash(void) { fputs("fixture output\\n", stderr); abort(); }
+Test(good, passes) { puts("good output"); fputs("good error\\n", stderr); }
+Test(good, skips) { puts("good output"); cr_skip_test("not here"); }
+Test(bad, fails) { fputs("bad output\\n", stderr); cr_assert(getenv("SEED") == NULL, "a seed"); }
+Test(bad, crashes) { puts("seed 5"); abort(); }
+Test(bad, leaks) { fputs("LeakSanitizer: leaks\\n", stderr); }
+Test(bad, setup, .init = crash) {}
+Test(bad, teardown, .fini = crash) {}
+Test(slow_extended, hangs) { puts("waiting"); pause(); }
+"""
+
+
+@pytest.fixture(scope="module")
+def noisy_program(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
+    folder = tmp_path_factory.mktemp("noisy program")
+    (folder / "test_x.c").write_text(NOISY_CRITERION)
+    run("cc", "-D_GNU_SOURCE", "-o", folder / "test_x", folder / "test_x.c",
+        HERE.parents[1] / "support/own_output.c", "-lcriterion")  # fmt: skip
+    return folder / "test_x"
+
+
+def commands_in(lines: List[str]) -> List[str]:
+    return [line.removeprefix("to repeat: ") for line in lines if line.startswith("to repeat: ")]
+
+
+def test_only_the_output_of_failed_tests_is_printed(tmp_path, noisy_program) -> None:
+    write_suite(tmp_path, NOISY_PYTEST)
+    status, lines = runner(tmp_path, "--only", "quick", "suite", noisy_program, SEED="7")
+    assert (status, lines[-1]) == (1, "3 passed, 6 failed, 1 skipped")
+    assert not [line for line in lines if re.search("good (output|error|warning)", line)]
+    assert "bad output" in lines and any("a seed" in line for line in lines)
+    outputs = {"fails": "bad output", "crashes": "seed 5", "leaks": "LeakSanitizer: leaks",
+               "setup": "fixture output", "teardown": "fixture output"}  # fmt: skip
+    for name, text in outputs.items():
+        assert lines[lines.index(f"output of bad::{name}:") + 1] == f"    {text}"
+
+
+def test_each_printed_command_repeats_one_failure(tmp_path, noisy_program) -> None:
+    write_suite(tmp_path, NOISY_PYTEST)
+    _, lines = runner(tmp_path, "--only", "quick", "suite", noisy_program, SEED="7")
+    variables = {name: text for name, text in environment().items()
+                 if "PYTEST" not in name and name != "SEED"}  # fmt: skip
+    repeated = []
+    for command in commands_in(lines):
+        *_, failure, summary = ended("sh", "-c", command, cwd=tmp_path,
+                                     env=variables).stdout.splitlines()  # fmt: skip
+        assert summary == "0 passed, 1 failed, 0 skipped"
+        repeated.append(failure)
+    assert repeated == [line for line in lines if line.startswith("failed: ")] != []
+
+
+def test_hanging_test_gets_its_output_and_its_command(tmp_path, noisy_program) -> None:
+    _, lines = runner(tmp_path, f"{noisy_program}::@(good|slow_extended)/*",
+                      AURORA_TEST_TIMEOUT="5", AURORA_TEST_PROGRESS="1")  # fmt: skip
+    assert lines[lines.index("output of slow_extended::hangs:") + 1] == "    waiting"
+    (command,) = commands_in(lines)
+    assert command.endswith("::slow_extended/hangs'")
 
 
 def test_files_that_make_test_does_not_import_have_only_extended_tests() -> None:
