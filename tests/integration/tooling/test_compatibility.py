@@ -132,10 +132,22 @@ def repaired(name: str, release: Release = RELEASES[-1], kind: str = "tests") ->
     return f"{kind}-{release.version} test_cli.py::test_{name} repaired: it needed a fast machine"
 
 
-def test_only_the_latest_release_runs_whole_suites(select: Any) -> None:
-    assert select() == ["timed", "timed", "removed timed"]
-    assert select(wants_all=True) == ["timed", "timed", "removed same timed"]
+def test_only_the_latest_releases_programs_run_whole_suites(select: Any) -> None:
+    assert select() == select(wants_all=True) == ["timed", "timed", "removed timed"]
     assert select(wants_all=True, kind="nodes") == ["", "", "removed same timed"]
+
+
+@pytest.mark.parametrize("kind", ["clients", "nodes"])
+def test_whole_suite_runs_although_no_client_has_changed(select, runner, monkeypatch, kind) -> None:
+    monkeypatch.setitem(runner, "has_changed", lambda *_: False)
+    assert select(kind=kind) == ["", "", ""]
+    assert select(wants_all=True, kind=kind) == ["", "", "removed same timed"]
+
+
+def test_exempt_test_runs_only_in_the_release_check(select: Any) -> None:
+    entry = f"tests-{RELEASES[-1].version} test_cli.py::test_timed reworded: another message"
+    assert select(entry) == ["", "", "removed"]
+    assert select(entry, wants_all=True) == ["", "", "removed timed"]
 
 
 def test_clients_of_the_last_two_releases_run_by_default(select: Any) -> None:
@@ -144,7 +156,7 @@ def test_clients_of_the_last_two_releases_run_by_default(select: Any) -> None:
 
 def test_repaired_test_replaces_its_earlier_versions(select: Any) -> None:
     assert select(repaired("timed", RELEASES[-2])) == ["", "", "removed timed"]
-    assert select(repaired("timed"), wants_all=True) == ["", "", "removed same"]
+    assert select(repaired("timed"), wants_all=True) == ["", "", "removed"]
 
 
 @pytest.mark.parametrize("name", ["removed", "misspelt"])
