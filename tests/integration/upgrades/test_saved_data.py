@@ -3,7 +3,6 @@
 
 from __future__ import annotations
 
-import getpass
 import json
 import os
 import pathlib
@@ -246,11 +245,20 @@ def test_queued_messages_are_delivered_once_and_in_order(node: Node, said: Said)
 WITH_COMMAND_TOKENS = sorted(path.parent for path in RELEASES.glob("*/command-tokens"))
 
 
-@pytest.mark.extended("needs root, who saved the token")
+def own_name_at_nodes() -> str:
+    """Nodes look a user up only in /etc/passwd, and give `nobody` an empty name (grant_take_user).
+    A NUL stands for that name, because the file's reader would trim the space before it."""
+    uid = os.geteuid()
+    rows = [line.split(b":") for line in pathlib.Path("/etc/passwd").read_bytes().splitlines()]
+    names = [os.fsdecode(row[0]) for row in rows if row[2:3] == [b"%d" % uid]]
+    return "\0" if uid == 65534 else next(iter(names), f"user {uid}")
+
+
 @pytest.mark.parametrize("release", WITH_COMMAND_TOKENS, ids=lambda path: path.name)
-def test_local_commands_keep_their_token(node: Node, said: Said, release: pathlib.Path) -> None:
-    if (release / "command-tokens").read_text().split()[1] != getpass.getuser():
-        pytest.skip("the saved token belongs to another user")
+def test_local_commands_keep_their_token(node: Node, said: Said) -> None:
+    """The sample's token is root's, so the test first gives it to the user who runs it."""
+    file, ending = node.data / "command-tokens", os.fsencode(f" {own_name_at_nodes()}\n")
+    file.write_bytes(file.read_bytes().replace(b" root\n", ending))
     for saved in two_starts(node, said):
         assert command_token(node) == saved["command_token"]
 
