@@ -119,6 +119,11 @@ static struct alive alive_from(const json_t *fields)
         alive.is_open = NUMBER("open") == 1;
     if (json_object_get(fields, "disabled") != NULL)
         alive.disabled = (uint16_t)NUMBER("disabled");
+    alive.is_in_maintenance = json_object_get(fields, "maintenance") != NULL;
+    if (alive.is_in_maintenance)
+        alive.maintenance_reason = TEXT("maintenance");
+    if (json_object_get(fields, "stopped") != NULL)
+        alive.stopped_wall_ms = NUMBER("stopped");
     bytes_of(fields, "id", alive.id.bytes, sizeof alive.id.bytes);
     json_array_foreach(get(fields, "addresses"), i, address) {
         uint8_t bytes[18];

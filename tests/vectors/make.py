@@ -41,6 +41,7 @@ def elements(kind, f):
         versions += [f["disk"]] if "disk" in f else []
         versions += [f["open"]] if "open" in f else []
         versions += [0, f["disabled"]] if "disabled" in f else []
+        versions += [f.get("maintenance"), f["stopped"]] if "stopped" in f else []
         return [number, f["id"], f["epoch"], f["incarnation"], f["name"], f["zone"], f["http_url"],
                 f["addresses"], f["protocol_version"], *versions]
     if kind == "left":
@@ -140,6 +141,9 @@ def good_statements():
     yield "alive_2_open", "alive", with_(ALIVE_2, whole_at=0, relay=0, disk=0, open=1)
     yield "alive_2_disabled", "alive", with_(ALIVE_2, whole_at=0, relay=0, disk=0, open=0,
                                              disabled=31)
+    stopped = with_(ALIVE_2, whole_at=0, relay=0, disk=0, open=0, disabled=0, stopped=1763553600123)
+    yield "alive_2_stopped", "alive", stopped
+    yield "alive_2_stopped_in_maintenance", "alive", with_(stopped, maintenance="new disk")
     yield "left", "left", LEFT
     yield "left_full", "left", with_(LEFT, tag=2**64 - 1, epoch=MAX, incarnation=MAX)
     yield "accusation", "accusation", ACCUSATION
