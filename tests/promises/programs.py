@@ -33,6 +33,14 @@ run frob
 swarm --seeds 1 --first 1 --minutes 1 --nodes 3 --workers 1 --no-memo --json FOLDER/swarm
 replay 1 --minutes 1 --nodes 3 --no-memo --trace FOLDER/b
 """
+PLAN = """
+site A 1 node
+site B 1 node
+links 50 ms
+registrations 20 a minute
+10:00 loss 1% 10 minutes
+12:00 loss 1% 1h30m
+"""
 
 
 def default_of(option: str, text: str) -> str:
@@ -98,6 +106,15 @@ def settings() -> Dict[str, str]:
     return found
 
 
+def plan(folder: pathlib.Path) -> Offer:
+    """Returns the length that the report gives for each of the plan's events."""
+    (folder / "plan").write_text(PLAN, encoding="ascii")
+    words = [str(SIM), "plan", str(folder / "plan"), "--repetitions", "1", "--workers", "1"]
+    done = subprocess.run(words, capture_output=True, text=True, timeout=120, check=False)
+    lengths = re.findall(r"^(\d\d:\d\d): loss 1% for ([\d.]+ \w+)", done.stdout, re.M)
+    return {"exit status": str(done.returncode), **dict(lengths)}
+
+
 def simulator(folder: pathlib.Path) -> Offer:
     calls = {}
     for line in SIMULATIONS.strip().splitlines():
@@ -110,6 +127,7 @@ def simulator(folder: pathlib.Path) -> Offer:
         "calls": calls,
         "options": {name: options(text_of(SIM, "help", name)) for name in ("run", "swarm")},
         "exit statuses": dict.fromkeys(statuses, "explained"),
+        "plan": plan(folder),
         "scenarios": dict.fromkeys(scenarios, "listed"),
         "settings": settings(),
         "sums of a swarm": fields(sums),

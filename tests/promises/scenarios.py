@@ -17,17 +17,19 @@ from shape import Offer, merged
 
 Scenario = Callable[[Recorder, Cluster], Coroutine[Any, Any, None]]
 
-# Each scenario with its number of nodes. The first one only waits, for 12 s.
+# Each scenario with its number of nodes. The first two mostly wait, for up to 12 s.
 SCENARIOS = {
-    connect.silence: 1, connect.leases: 1, connect.watches: 2, connect.messages: 1,
-    connect.mailboxes: 1, connect.groups: 1, connect.moving: 2,
+    connect.silence: 1, other.revival: 1, connect.leases: 1, connect.supervision: 1,
+    connect.watches: 2, connect.messages: 1, connect.mailboxes: 1, connect.groups: 1,
+    connect.moving: 2,
     jobs.over_websockets: 1, jobs.sent_ahead: 1, jobs.over_http: 1, jobs.urls: 1,
     jobs.lent_connections: 1, jobs.catalogue: 1, jobs.mcp: 1,
     other.discovery: 1, other.health: 1, other.history: 1, other.administration: 2,
     other.deleted_messages: 1, other.invitations: 1, other.peerjs: 1, other.y_webrtc: 1,
-    other.tracker: 1, other.consul_catalogue: 1,
+    other.tracker: 1, other.consul_catalogue: 1, other.strict_catalogue: 0, other.base_urls: 0,
+    other.containers: 1,
 }  # fmt: skip
-AT_ONCE = 4
+AT_ONCE = 5
 OPTIONS = ["--probe-interval", "0.2", "--suspicion-min", "1"]
 
 

@@ -37,6 +37,21 @@ async def leases(record: Recorder, cluster: Cluster) -> None:
     await third.closed("too large")
 
 
+async def supervision(record: Recorder, cluster: Cluster) -> None:
+    """A supervisor gets the result of its peer's check, which here requests the node itself."""
+    node = cluster.nodes[0]
+    peer = {"address": "127.0.0.1", "port": int(node.http.rpartition(":")[2]),
+            "ends_with_connection": True, "ends_at_once": True, "no_loopback": True}  # fmt: skip
+    for health, path in (("healthy", "/health"), ("unhealthy", "/nowhere")):
+        supervisor = await record.connect(node)
+        # The response is not recorded, because it may or may not have the first result yet.
+        await supervisor.send("register", peer_id=health, **peer, check={"path": path})
+        await asyncio.to_thread(wait_until, lambda: health in node.peers(health=health), TIMEOUT_S,
+                                "the check has a result")  # fmt: skip
+        renewed = await supervisor.request("heartbeat", f"renewed, supervised and {health}")
+        assert renewed["check_passed"] == (health == "healthy"), renewed
+
+
 async def watches(record: Recorder, cluster: Cluster) -> None:
     node, other = cluster.nodes
     watcher = await record.connect(node)

@@ -4,11 +4,13 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import json
 import shlex
 from typing import Dict
 
 from harness import Cluster, Node, aurora, wait_until
+from mock_engine import Command, mock_engine
 from recorder import TIMEOUT_S, Recorder
 from scenarios_jobs import complete, working
 
@@ -55,6 +57,59 @@ async def consul_catalogue(record: Recorder, cluster: Cluster) -> None:
         await record.http(node, f"GET /v1/{path}")
 
 
+async def strict_catalogue(record: Recorder, cluster: Cluster) -> None:
+    node = await asyncio.to_thread(cluster.add, "n0", ["--consul-mode", "strict"])
+    node.wait_converged().register("web", ["web", "v2"]).raise_for_status()
+    found = await record.http(node, "GET /v1/health/service/WEB?near=_agent, strict")
+    [instance] = found.json()
+    assert "serfHealth" in [check["CheckID"] for check in instance["Checks"]], instance
+    services = await record.http(node, "GET /v1/catalog/services, strict")
+    assert services.json() == {"web": ["v2"]}, services.text
+
+
+async def base_urls(record: Recorder, cluster: Cluster) -> None:
+    """Clients of the original service have a token in their URL, and run on several sites."""
+    sites = ["https://a.example", "https://b.example"]
+    options = ["--access", "all", "--cors-origin", ",".join(sites)]
+    node = await asyncio.to_thread(cluster.add, "n0", options)
+    token = (await asyncio.to_thread(admin_of, node))["X-Api-Key"]
+    node.session.headers["X-Api-Key"] = token
+    node.wait_converged()
+    peer = {"peer_id": "p", "port": 1}
+    for base in ("/access_token={id}", "/prod/access_token={id}"):
+        await record.http(node, f"POST {base}/register", id=token, json=peer)
+        await record.http(node, f"POST {base}/heartbeat", id=token, json={"peer_id": "p"})
+        await record.http(node, f"GET {base}/discover", id=token)
+        await record.http(node, f"GET {base}/health", id=token)
+        await record.http(node, f"GET {base}/discover, wrong token", id="wrong")
+    for site in (*sites, "https://unlisted.example"):
+        headers = {"Origin": site, "Access-Control-Request-Method": "POST"}
+        response = await record.http(node, f"OPTIONS /register, from {site}", headers=headers)
+        assert (response.headers["Access-Control-Allow-Origin"] == site) == (site in sites), site
+
+
+async def revival(record: Recorder, cluster: Cluster) -> None:
+    refusing = await asyncio.to_thread(cluster.add, "n1", ["--revive-expired", "off"], [])
+    nodes = {"by default": cluster.nodes[0], "with --revive-expired off": refusing}
+    for node in nodes.values():
+        node.wait_converged().register("asleep", ttl_seconds=10).raise_for_status()
+    for situation, node in nodes.items():
+        await asyncio.to_thread(wait_until, lambda: not node.peers(), TIMEOUT_S, "it has expired")
+        await record.http(node, f"POST /prod/heartbeat, expired, {situation}",
+                          json={"peer_id": "asleep"})  # fmt: skip
+
+
+async def containers(record: Recorder, cluster: Cluster) -> None:
+    node = cluster.nodes[0]
+    chosen = {"PortBindings": {"80/tcp": [{"HostIp": "", "HostPort": ""}]}}
+    with mock_engine() as engine:
+        engine.run("web", {"aurora.service": "web"}, HostConfig=chosen)
+        with contextlib.closing(Command(node, engine)):
+            await asyncio.to_thread(wait_until, lambda: node.peers(health="healthy"), TIMEOUT_S,
+                                    "the container is listed")  # fmt: skip
+            await record.http(node, "GET /v1/peers/n0-web, a container with a dynamic port")
+
+
 async def health(record: Recorder, cluster: Cluster) -> None:
     node = cluster.nodes[0]
     node.register("web")
@@ -69,7 +124,11 @@ async def health(record: Recorder, cluster: Cluster) -> None:
     await record.http(node, "GET /v1/services, with a loss")
     await record.http(node, "GET /v1/problems")
     await record.http(node, "GET /v1/problems?for=0")
+    await record.http(node, "GET /v1/problems?for=0&warnings=true")
     await record.http(node, "GET /v1/services/db")
+    node.register("db-2", ["db"])
+    await record.http(node, "GET /v1/services/db?details=true")
+    node.session.delete(node.url("/v1/peers/db-2"), timeout=TIMEOUT_S)
     await record.http(node, "DELETE /v1/losses/db")
     admin = await asyncio.to_thread(admin_of, node)
     await record.http(node, "PUT /v1/services/db", json={"expected": 2}, headers=admin)
