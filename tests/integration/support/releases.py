@@ -32,6 +32,7 @@ RELEASES = [
     Release("1.5.0", "a78d46cfd5606939c9ae4534d509031233a560e4"),
     Release("1.6.0", "42b943778439c80263d46adbb04a33d1d72b1d81"),
     Release("1.7.0", "bdda2951f8159b2c58967d1845c2caf17ef650ee"),
+    Release("1.8.0", "efbf47def0e49d8aa164f6b87bf3a6e28b874d8f"),
 ]
 TODAY = Release("today", "")
 PROGRAMS = ("aurora-node", "aurora")
