@@ -14,7 +14,7 @@ from typing import Any, Dict, Iterator, List
 
 import pytest
 
-from harness import Cluster, Node, run, secret_file, wait_until
+from harness import Cluster, Node, secret_file, wait_until
 from known import expectations
 
 RELEASES = pathlib.Path(__file__).resolve().parents[2] / "releases"
@@ -23,6 +23,7 @@ sys.path.append(str(RELEASES))
 import machine  # noqa: E402  (needs the path above)
 import snapshot  # noqa: E402
 from journals import command_token, peer_path, stop  # noqa: E402
+from situations import clock_library  # noqa: E402
 from snapshot import Entry  # noqa: E402
 
 # Responses of a node that ran the old release, recorded just before it was stopped.
@@ -44,9 +45,14 @@ def without_members(entries: List[Entry]) -> List[Entry]:
 
 @pytest.fixture(scope="module")
 def set_clock(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
-    library = tmp_path_factory.mktemp("clock") / "set_clock.so"
-    run("cc", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library, RELEASES / "set_clock.c")
-    return library
+    return clock_library(tmp_path_factory.mktemp("clock"))
+
+
+def with_clock_at(wall_s: int, set_clock: pathlib.Path) -> List[str]:
+    """Returns the words to put before a command, so that its clock starts at this Unix time."""
+    sanitizer = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
+    return ["env", f"LD_PRELOAD={set_clock}", f"ASAN_OPTIONS={sanitizer}",
+            f"CLOCK_BACK_S={int(time.time()) - wall_s}"]  # fmt: skip
 
 
 @pytest.fixture(params=sorted(path.parent.name for path in RELEASES.glob("*/said.json")))
@@ -66,7 +72,8 @@ def node(cluster: Cluster, release: pathlib.Path, said: Said, set_clock: pathlib
     clock shows a time just after the release stopped. That stop removed the file `running`."""
     made = Node("saved", cluster.folder, ["--join-wait", "0.1"])
     cluster.nodes.append(made)
-    shutil.copytree(release, made.data, ignore=shutil.ignore_patterns("said.json", "running"))
+    others = shutil.ignore_patterns("said.json", "running", "situations")
+    shutil.copytree(release, made.data, ignore=others)
     entries = entries_of(made)
     put_entries(made, without_members(entries))
     stopped_s = max(entry.wall_ms for entry in entries) // 1000
@@ -74,9 +81,7 @@ def node(cluster: Cluster, release: pathlib.Path, said: Said, set_clock: pathlib
         stopped_s = said["journals"]["stopped_s"]
         key = secret_file(cluster.folder / "key", said["journals"]["key"] + "\n")
         made.options += ["--key-file", key]
-    sanitizer = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
-    made.prefix = ["env", f"LD_PRELOAD={set_clock}", f"ASAN_OPTIONS={sanitizer}",
-                   f"CLOCK_BACK_S={int(time.time()) - stopped_s - 2}"]  # fmt: skip
+    made.prefix = with_clock_at(stopped_s + 2, set_clock)
     return made
 
 

@@ -1,0 +1,139 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Nodes continue from the rare states that earlier releases saved (tests/releases/situations.py).
+
+A sample's ports may belong to other programs here, so a node that uses them gets its own network.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import pathlib
+import re
+import socket
+from typing import Callable, Tuple
+
+import pytest
+
+from harness import Cluster, Node, secret_file, wait_until
+from mock_engine import Command, mock_engine
+from own_network import own_network  # noqa: F401  (a fixture)
+from test_consul_loopback import HOST, LOOPBACK, PORT, Client, fixture_external  # noqa: F401
+from test_saved_data import (RELEASES, Said, contains, put_entries, set_clock,  # noqa: F401
+                             with_clock_at)  # fmt: skip
+
+import situations  # test_saved_data has added its folder to the path
+from situations import TIMEOUT_S
+
+Load = Callable[..., Tuple[Node, Said]]
+HOUR_S = 3600
+
+
+@pytest.fixture(params=sorted(path.parent.name for path in RELEASES.glob("*/situations")))
+def samples(request: pytest.FixtureRequest) -> pathlib.Path:
+    return RELEASES / str(request.param) / "situations"
+
+
+@pytest.fixture
+def load(cluster: Cluster, samples: pathlib.Path, set_clock: pathlib.Path) -> Load:  # noqa: F811
+    def load_situation(name: str, later_s: int = 2) -> Tuple[Node, Said]:
+        """Returns a node that is not started yet, and what was recorded with its sample."""
+        said = situations.unpack(samples / name, cluster.folder / "saved")
+        key = secret_file(cluster.folder / "key", said["key"] + "\n")
+        cluster.options += [*situations.OPTIONS, "--key-file", key]
+        node = situations.unstarted(cluster)
+        node.prefix = with_clock_at(said["stopped_s"] + later_s, set_clock)
+        return node, said
+
+    return load_situation
+
+
+@pytest.mark.usefixtures("own_network")
+@pytest.mark.parametrize("hours, is_listed", [(23, False), (25, True)])
+def test_deletion_outranks_a_backup_for_a_day(load: Load, hours: int, is_listed: bool) -> None:
+    node, said = load("deregistered", hours * HOUR_S)
+    status = node.start().wait_converged().heartbeat(said["peer_id"]).status_code
+    assert status == (200 if is_listed else 404)
+
+
+@pytest.mark.usefixtures("own_network")
+def test_held_copy_of_an_earlier_run_returns_with_a_second_node(
+    load: Load, cluster: Cluster
+) -> None:
+    node, said = load("returned_alone")
+    with situations.listen_as_server():
+        assert node.start().wait_converged(TIMEOUT_S).peers() == {}
+        assert node.stop() == 0
+        cluster.add("new", seeds=[node.start()], prefix=node.prefix)
+        cluster.wait_everywhere(lambda each: said["peer_id"] in each.peers(health="healthy"),
+                                TIMEOUT_S, "the peer is restored")  # fmt: skip
+    peer = node.peers()[said["peer_id"]]
+    assert (peer["address"], peer["port"]) == situations.SERVER
+
+
+@pytest.mark.usefixtures("own_network")
+def test_members_that_were_saved_with_a_stop_time_are_contacted(load: Load) -> None:
+    node, said = load("returned_together")
+    entries = situations.members_with_stop_time(node)
+    assert sorted(situations.REASON.encode() in each.content for each in entries) == [False, True]
+    put_entries(node, entries)  # the members' earlier ALIVEs have the same addresses
+    with contextlib.ExitStack() as stack:
+        members = [stack.enter_context(socket.socket(type=socket.SOCK_DGRAM)) for _ in range(2)]
+        for member, address in zip(members, said["members"], strict=True):
+            member.bind((LOOPBACK, int(address.rpartition(":")[2])))
+            member.settimeout(TIMEOUT_S)
+        node.start()
+        assert [f"{LOOPBACK}:{each.recvfrom(1)[1][1]}" for each in members] == [node.gossip] * 2
+
+
+def test_losses_beyond_the_usual_limit_are_restored(load: Load) -> None:
+    node, said = load("many_losses")
+    assert len(situations.lossy_services(said)) > situations.LOSSES_MAX
+    for _ in range(2):
+        assert situations.without_loss(node.start().wait_converged(), said) == []
+        assert node.stop() == 0
+
+
+@pytest.mark.usefixtures("own_network")
+def test_without_the_engine_only_the_saved_dynamic_port_is_deregistered(load: Load) -> None:
+    node, said = load("containers")
+    node.start().wait_converged()
+    wait_until(lambda: len(node.peers()) == 2, TIMEOUT_S, "both peers are restored")
+    assert node.peers()[said["dynamic"]]["metadata"]["dynamic_port"] is True
+    with mock_engine() as engine:
+        engine.close_socket()
+        with contextlib.closing(Command(node, engine)) as command:
+            command.wait_line(said["dynamic"], "is deregistered")
+            wait_until(lambda: set(node.peers()) == {said["fixed"]}, TIMEOUT_S, "one is left")
+
+
+@pytest.mark.uses_addons
+def test_saved_placement_hides_a_loopback_address_from_containers(
+    external: socket.socket, load: Load
+) -> None:
+    node, said = load("strict_loopback")
+    node.options += ["--consul-mode", "strict"]
+    node.options += ["--http", f"{LOOPBACK}:0", "--http", f"{HOST}:{PORT}"]
+    with socket.create_server(("0.0.0.0", said["port"])):
+        node.start().wait_converged()
+        assert Client(external).read() == {said["placed"]: (HOST, "passing"),
+                                           said["unplaced"]: (LOOPBACK, "passing")}  # fmt: skip
+
+
+@pytest.mark.usefixtures("own_network")
+def test_refused_user_still_gets_the_ports(load: Load) -> None:
+    node, said = load("refused_user")
+    node.prefix = []  # the new certificate is valid from the real time
+    refusal, released = situations.refusal_of(node), said["refusal"]
+    del released["error"], released["ports"]["pin"]
+    released["ports"].update(http=node.http, http_url=node.url(""))
+    assert contains(refusal, released), refusal
+    assert re.fullmatch(r"sha256//[\w+/]{43}=", refusal["ports"]["pin"])
+
+
+@pytest.mark.usefixtures("own_network")
+def test_no_loopback_is_still_refused(load: Load) -> None:
+    node, said = load("refused_loopback")
+    response = asyncio.run(situations.response_to(node, said["request"]))
+    del said["refusal"]["error"]
+    assert contains(response, said["refusal"]) and response["error"].startswith("address:")
