@@ -14,7 +14,7 @@ SCRIPT = f"""
     mount --bind -o X-mount.mkdir "$1" {SERVICE_DATA}
     echo "$2" >/var/lib/machine-id
     echo {BOOT_ID} >/var/lib/boot-id
-    mount --bind /var/lib/machine-id /etc/machine-id
+    [ ! -e /etc/machine-id ] || mount --bind /var/lib/machine-id /etc/machine-id
     mount --bind /var/lib/boot-id /proc/sys/kernel/random/boot_id
     hostname "$3"
     shift 3
