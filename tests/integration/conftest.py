@@ -25,6 +25,10 @@ import python_stage  # noqa: E402
 from certificates import Authority  # noqa: E402
 from drivers import Driver  # noqa: E402
 
+# pytest names its temporary folder after the user. A long name would not leave room for the paths
+# of Unix sockets, and a space would split LD_PRELOAD.
+os.environ["LOGNAME"] = str(os.geteuid() or "root")
+
 
 def pytest_configure(config):
     """Gives each worker of pytest-xdist its own session. Linux divides the CPU between sessions

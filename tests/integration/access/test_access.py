@@ -5,14 +5,14 @@ administrator revokes one."""
 import base64
 import datetime
 import json
-import os
+import re
 import socket
 import subprocess
 
 import pytest
 import requests
 
-from harness import AURORA, NODE, aurora, environment, secret_file, wait_until
+from harness import AURORA, NODE, aurora, environment, own_user_name, secret_file, wait_until
 from releases import RELEASES, program
 
 pytestmark = pytest.mark.extended("builds older releases")
@@ -242,24 +242,14 @@ def test_the_list_has_the_tokens_of_all_nodes_also_after_restarts(start):
     assert ask(second, "GET", "/v1/tokens") == 401
 
 
-def own_user_name():
-    """A node looks only in /etc/passwd, and ignores `nobody`, who stands for all users outside a
-    container."""
-    if os.geteuid() == 65534:
-        return "an administrator"
-    with open("/etc/passwd", encoding="utf-8", errors="replace") as file:
-        users = [line.split(":") for line in file]
-    names = [fields[0][:32] for fields in users if fields[2:3] == [str(os.geteuid())]]
-    return names[0] if names else f"user {os.geteuid()}"
-
-
 def test_the_log_tells_who_did_what(start, cluster):
     cluster.options += ["--probe-interval", "0.2", "--suspicion-min", "0.5"]
     first, second, third = start("write", 3)
     cluster.wait_all_alive()
     anna = token_of(first, "admin", more=("--name", "Anna"))
     by = f"Anna ({id_of(anna)})"
-    wait_said(first, "token.made", f'by="{own_user_name()} on this machine"')
+    user = re.sub(r'["\\]', r"\\\g<0>", own_user_name() or "an administrator")  # as in the log
+    wait_said(first, "token.made", f'by="{user} on this machine"')
     as_anna = {"AURORA_API_KEY": anna}
     words = ["--can", "register", "--name", "ci", "--node", first.url("")]
     ci = aurora("token", "new", *words, **as_anna)

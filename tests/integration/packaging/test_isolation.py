@@ -47,6 +47,15 @@ def test_harness_keeps_only_the_tests_settings(seed, is_kept):
     assert seen == (with_seed(own, seed) if is_kept else own)
 
 
+def test_temporary_folder_is_not_named_after_the_user():
+    """With such a name, this test could neither set the node's clock nor reach its socket."""
+    name = "john smith@" + "example." * 8
+    variables = {key: text for key, text in environment().items() if "PYTEST" not in key}
+    test = "tests/integration/upgrades/test_saved_data.py::test_local_commands_keep_their_token"
+    run(sys.executable, "-m", "pytest", "-p", "no:cacheprovider", f"{test}[1.8.0]", cwd=ROOT,
+        env={**variables, "AURORA_BUILD": str(BUILD), "LOGNAME": name, "USER": name})  # fmt: skip
+
+
 # --- Beside a node with the default ports, in a network namespace ---
 
 needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="needs root")

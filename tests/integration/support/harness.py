@@ -101,6 +101,15 @@ def aurora(*words, status=0, **variables):
     return run(AURORA, *words, status=status, env=environment(**variables)).strip()
 
 
+def own_user_name():
+    """Returns a node's name for the user who runs the tests. Nodes read only /etc/passwd, and have
+    no name for `nobody`, who stands for all users outside a container."""
+    uid = os.geteuid()
+    rows = [line.split(b":") for line in pathlib.Path("/etc/passwd").read_bytes().splitlines()]
+    names = [os.fsdecode(row[0][:32]) for row in rows if row[2:3] == [b"%d" % uid]]
+    return "" if uid == 65534 else next(iter(names), f"user {uid}")
+
+
 def secret_file(path, text):
     """Writes a file that only its owner can read, since nodes refuse others. Returns its path."""
     path.write_text(text)

@@ -14,7 +14,7 @@ from typing import Any, Dict, Iterator, List
 
 import pytest
 
-from harness import Cluster, Node, secret_file, wait_until
+from harness import Cluster, Node, own_user_name, secret_file, wait_until
 from known import expectations
 
 RELEASES = pathlib.Path(__file__).resolve().parents[2] / "releases"
@@ -250,19 +250,11 @@ def test_queued_messages_are_delivered_once_and_in_order(node: Node, said: Said)
 WITH_COMMAND_TOKENS = sorted(path.parent for path in RELEASES.glob("*/command-tokens"))
 
 
-def own_name_at_nodes() -> str:
-    """Nodes look a user up only in /etc/passwd, and give `nobody` an empty name (grant_take_user).
-    A NUL stands for that name, because the file's reader would trim the space before it."""
-    uid = os.geteuid()
-    rows = [line.split(b":") for line in pathlib.Path("/etc/passwd").read_bytes().splitlines()]
-    names = [os.fsdecode(row[0]) for row in rows if row[2:3] == [b"%d" % uid]]
-    return "\0" if uid == 65534 else next(iter(names), f"user {uid}")
-
-
 @pytest.mark.parametrize("release", WITH_COMMAND_TOKENS, ids=lambda path: path.name)
 def test_local_commands_keep_their_token(node: Node, said: Said) -> None:
     """The sample's token is root's, so the test first gives it to the user who runs it."""
-    file, ending = node.data / "command-tokens", os.fsencode(f" {own_name_at_nodes()}\n")
+    name = own_user_name() or "\0"  # the file's reader would trim the space before an empty name
+    file, ending = node.data / "command-tokens", os.fsencode(f" {name}\n")
     file.write_bytes(file.read_bytes().replace(b" root\n", ending))
     for saved in two_starts(node, said):
         assert command_token(node) == saved["command_token"]

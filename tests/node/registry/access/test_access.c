@@ -161,8 +161,8 @@ Test(access, wishes_that_cannot_be_granted_are_explained)
     }
 }
 
-/* Returns the name that a node gives to the user who runs the test, or NULL for `nobody`, who
- * stands for all users outside a container. A user who is not in /etc/passwd has only a number. */
+/* Returns a node's name for the user who runs the test. Nodes read only /etc/passwd, and have no
+ * name for `nobody`, who stands for all users outside a container. */
 static const char *own_user_name(void)
 {
     static char name[CLAIMS_USER_SIZE];
@@ -177,13 +177,13 @@ static const char *own_user_name(void)
     else
         snprintf(name, sizeof name, "user %u", (unsigned)geteuid());
     fclose(users);
-    return geteuid() != 65534 ? name : NULL;
+    return geteuid() != 65534 ? name : "";
 }
 
 Test(access, the_log_names_the_user_who_had_a_token_made)
 {
     struct access *access = access_with("c", 1, 0);
-    char error[ERROR_MAX_BYTES], room[4096], name[64];
+    char error[ERROR_MAX_BYTES], room[4096];
     struct claims claims;
     struct json_writer json;
     struct buffer out;
@@ -195,16 +195,15 @@ Test(access, the_log_names_the_user_who_had_a_token_made)
     grant_take_user(&claims, ends[0]);
     close(ends[0]);
     close(ends[1]);
+    cr_assert_str_eq(claims.user, own_user_name());
+    memcpy(claims.user, "anna", sizeof "anna"); /* the log would escape some real names */
     buffer_init_in(&out, room, sizeof room);
     writer_begin(&json, &out);
     writer_object_open(&json);
     log_listen(LOG_LEVEL_INFO, LOG_FORMAT_TEXT);
     cr_assert(grant_write(access, &claims, NOW_S, &json));
     const char *said = log_heard();
-    const char *user = own_user_name();
-    snprintf(name, sizeof name, "by=\"%s on this machine\"", user ? user : "an administrator");
-    cr_assert(strstr(said, name) != NULL, "%s", said);
-    snprintf(name, sizeof name, "name=\"%s on ", user ? user : "administrator");
-    cr_assert(strstr(said, name) != NULL, "%s", said);
+    cr_assert(strstr(said, "by=\"anna on this machine\"") != NULL, "%s", said);
+    cr_assert(strstr(said, "name=\"anna on ") != NULL, "%s", said);
     access_free(access);
 }
