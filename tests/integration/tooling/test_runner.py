@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import pathlib
 import re
+import shlex
 import shutil
 import sys
 from typing import List, Tuple
@@ -209,7 +210,7 @@ def test_a_hanging_program_shows_progress_and_is_killed(tmp_path, program) -> No
                            AURORA_TEST_PROGRESS="1")  # fmt: skip
     assert status == 1
     assert lines[0].startswith("...") and "test_x 0 done" in lines[0]
-    assert "    [RUN ] suite_extended::passes" in lines
+    assert "suite_extended::passes did not end" in lines
 
 
 @pytest.mark.parametrize("value", ["5m", "0", "nan"])
@@ -294,6 +295,43 @@ def test_hanging_test_gets_its_output_and_its_command(tmp_path, noisy_program) -
     assert lines[lines.index("output of slow_extended::hangs:") + 1] == "    waiting"
     (command,) = commands_in(lines)
     assert command.endswith("::slow_extended/hangs'")
+    assert lines[-2:] == ["failed: test_x slow_extended::hangs", "1 passed, 1 failed, 1 skipped"]
+
+
+def test_hanging_pytest_test_is_named_and_hides_no_failure(tmp_path) -> None:
+    write_suite(tmp_path, """
+def test_fails():
+    assert False
+
+@pytest.mark.xdist_group("group")
+@pytest.mark.parametrize("name", ["a@b c"])
+def test_hangs(name):
+    import threading
+    threading.Event().wait()
+""")
+    status, lines = runner(tmp_path, "suite", AURORA_TEST_TIMEOUT="15", AURORA_TEST_PROGRESS="1")
+    assert (status, lines[-1]) == (1, "1 passed, 2 failed, 0 skipped")
+    assert "cause: suite/test_a.py::test_hangs[a@b c]: did not end" in lines
+    assert [shlex.split(command)[-1] for command in commands_in(lines)] == [
+        "suite/test_a.py::test_fails", "suite/test_a.py::test_hangs[a@b c]"]  # fmt: skip
+
+
+def test_cause_in_a_teardown_is_listed_and_libraries_are_not_printed(tmp_path) -> None:
+    write_suite(tmp_path, """
+import json
+
+@pytest.fixture
+def node():
+    yield
+    assert False, "n1 crashed"
+
+def test_reads(node):
+    json.loads("")
+""")
+    _, lines = runner(tmp_path, "suite")
+    causes = [line for line in lines if line.startswith("cause: suite/test_a.py::test_reads: ")]
+    assert len(causes) == 2 and "JSONDecodeError" in causes[0] and "n1 crashed" in causes[1]
+    assert len(lines) < 50
 
 
 def test_files_that_make_test_does_not_import_have_only_extended_tests() -> None:
