@@ -204,7 +204,7 @@ export class DiscoveryClient extends Working {
     const call = await this.#callOf(from, rtc);
     if (!call) return;
     if (rtc.end === undefined) await Promise.race([call.hear(rtc), call.over]);
-    else call.end(new AuroraError('refused', `${from}: ${rtc.end}`), false);
+    else call.endedByPeer(String(rtc.end));
   }
 
   /* Returns the call that a signalling message belongs to, or null. An offer may start a new call

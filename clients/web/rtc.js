@@ -11,6 +11,10 @@ import { clearTimer, setTimer } from './timers.js';
 /* How long to wait for a broken connection to recover, for example when a laptop changes
  * networks. */
 const RECOVER_MS = 30000;
+/* Reasons in `end` messages that have their own error codes. All releases of both client libraries
+ * send these words, so they must not change. */
+const END_CLOSED = 'closed';
+const END_NO_PATH = /(^|: )no network path to /;
 
 /* Requests the list of STUN and TURN servers from a node. */
 export async function serversOf(client) {
@@ -197,11 +201,18 @@ export class Call {
     this.connection.close();
   }
 
+  /** Handles the other peer's `end` message. @param {string} reason */
+  endedByPeer(reason) {
+    const code = reason === END_CLOSED ? 'unavailable' : 'refused';
+    this.end(END_NO_PATH.test(reason) ? this.#noPath()
+      : new AuroraError(code, `${this.peerId}: ${reason}`), false);
+  }
+
   /** Ends the call, and notifies the other peer unless `isTold` is false.
    * @param {AuroraError} [error] what a pending connect() throws */
   end(error, isTold = true) {
     if (this.isOver) return;
-    const rtc = { session: this.session, end: error?.message ?? 'closed' };
+    const rtc = { session: this.session, end: error?.message ?? END_CLOSED };
     /* If this fails, the other peer will notice that the connection has closed. */
     if (isTold) this.#client.tell(this.peerId, { rtc });
     this.why = error ?? new AuroraError('aborted', `${this.peerId}: closed`);
