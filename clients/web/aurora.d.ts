@@ -29,7 +29,7 @@ export type AuroraErrorCode =
   | 'nonsense'
   /**
    * The node is temporarily unavailable (408, 429 or 5xx). `retryAfterMs` is set if it sent
-   * Retry-After.
+   * Retry-After. For connect(), also: the other peer has closed its client or left its page.
    */
   | 'unavailable'
   /** The cluster does not know the peer (404). */
@@ -322,8 +322,8 @@ export interface ClientOptions {
   tokenStorage?: TokenStorage;
   /**
    * Whether to remove the peer when the program exits. Default true: close() removes it, and while
-   * startHeartbeat() is active, it is also removed within 15 seconds of a crash or a closed page.
-   * If false, the peer stays listed until its lease expires.
+   * startHeartbeat() is active, it is also removed within 15 seconds of a crash, or when its page
+   * is closed or left. If false, the peer stays listed until its lease expires.
    */
   leaveWithPage?: boolean;
   /**

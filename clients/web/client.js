@@ -6,6 +6,7 @@ import { Turns, refuseGenerator } from './events.js';
 import { postAtExit } from './exit.js';
 import { Handled } from './handled.js';
 import { Inbox } from './inbox.js';
+import { whenPageIsCached } from './page.js';
 import { checkNames } from './query.js';
 import { Receiver } from './receiving.js';
 import { Call, serversOf } from './rtc.js';
@@ -32,6 +33,8 @@ export class DiscoveryClient extends Working {
   #turns = new Turns(); /* to handle each peer's WebRTC messages in order */
   /* After a network change, look for new paths to all connected peers. */
   #forget = whenOnline(() => this.#calls.forEach((call) => call.restart()));
+  /* This hook is older than those of the sockets, so the other peers can still be notified. */
+  #forgetPage = whenPageIsCached(() => this.#endCalls());
 
   constructor(given) {
     const isAddress = typeof given === 'string' || Array.isArray(given) || given instanceof URL;
@@ -88,9 +91,14 @@ export class DiscoveryClient extends Working {
       .catch((error) => this.#calls.get(from)?.end(error));
   }
 
+  #endCalls() {
+    for (const call of [...this.#calls.values()]) call.end();
+  }
+
   async end(stays) {
     this.#forget();
-    for (const call of [...this.#calls.values()]) call.end();
+    this.#forgetPage();
+    this.#endCalls();
     this.#inbox.close();
     this.#receiver.close();
     if (this.#inbox.busy.size > 0) await within(ACKNOWLEDGE_MS, Promise.all(this.#inbox.busy));

@@ -12,6 +12,7 @@
  * connection works, and removes the peer soon after it has closed for any reason. */
 import { AuroraError, invalid, isNodeFault } from './error.js';
 import { retryMs } from './nodes.js';
+import { isPageCached } from './page.js';
 import { HEARTBEAT_MS, KEPT_TTL_S, Peer } from './peer.js';
 import { reasonOf, waitOf } from './query.js';
 import { clearTimer, msOf, pause, setIdleTimer, setTimer, within } from './timers.js';
@@ -78,7 +79,7 @@ export class Life extends Peer {
     if (this.nodes.tokenFile) this.nodes.on('renewed', () => this.#followToken());
     this.nodes.on('lost', ({ socket, error }) =>
       socket === this.socket && this.#lost(socket, error));
-    this.nodes.on('closed', ({ socket }) => socket === this.#socket && this.#lose());
+    this.nodes.on('closed', ({ socket }) => socket === this.#socket && this.#disconnected());
   }
 
   /* --- The peer's state ---------------------------------------------------------------------- */
@@ -454,6 +455,14 @@ export class Life extends Peer {
     this.#lose();
   }
 
+  #disconnected() {
+    if (isPageCached() && this.leaves && this.#isMade) { /* the node removes the peer */
+      this.#isMade = this.#isSaid = this.#isPlaced = false;
+      this.#become('lost', 'the page was left');
+    }
+    this.#lose();
+  }
+
   /* Reports an error, and returns the delay before the next attempt. Without a listener, logs an
    * error to the console unless it repeats the last one. */
   #failed(error, failures) {
@@ -505,7 +514,7 @@ export class Life extends Peer {
    * @param {boolean} othersKeep whether other clients that share the peer may keep it */
   async #endPeer(othersKeep) {
     const { leaseToken, peerId } = this;
-    const isUnsaid = this.state === 'starting' && !this.#isSaid;
+    const isUnsaid = !this.#isSaid && (this.state === 'starting' || (othersKeep && !this.#isMade));
     const isPlaced = this.#isPlaced;
     const wait = this.#wait;
     this.#become('ending', 'requested by the program');

@@ -6,6 +6,7 @@
 import { AuroraError, faultOf, invalid } from './error.js';
 import { Queue } from './events.js';
 import { isNode } from './host.js';
+import { isPageCached, untilPageIsShown, whenPageIsCached } from './page.js';
 import { hasLoneSurrogate } from './query.js';
 import { objectOf, refusalOf } from './request.js';
 import { pause, within } from './timers.js';
@@ -110,6 +111,7 @@ export class Socket {
   #heardAt = performance.now();
   #bytes = 0; /* length of the data sent since the last message from the node */
   #closing = new AbortController();
+  #forgetPage = whenPageIsCached(() => this.#leaveWithPage());
 
   /** Use Socket.open() instead. @internal */
   constructor(web, endpoint, tell) {
@@ -132,19 +134,29 @@ export class Socket {
    * @param {{timeoutMs: number, apiKey?: string}} options the key is sent in the URL, since
    *   browsers cannot set headers for a WebSocket
    * @param {(name: string, event: any) => void} tell
-   * @returns {Promise<Socket|null>} null if it could not be opened; browsers do not say why
+   * @returns {Promise<Socket|null>} null if it could not be opened; browsers do not say why. A
+   *   page in the back/forward cache gets the result after it has been restored.
    */
   static async open(endpoint, { apiKey, timeoutMs }, tell) {
+    if (isPageCached()) await untilPageIsShown();
     const query = apiKey ? `?access_token=${encodeURIComponent(apiKey)}` : '';
     const Web = globalThis.WebSocket ?? (isNode ? NodeWebSocket : null);
     /** @type {any} */
     let web = null;
+    let forgetPage = () => {}, wasCached = false;
     const socket = await within(timeoutMs, new Promise((resolve) => {
       web = new Web(`${endpoint.replace(/^http/, 'ws')}/v1/connect${query}`);
       web.onopen = () => resolve(new Socket(web, endpoint, tell));
       /* Listen for both events, because Node.js fires only one of them if connecting fails. */
       web.onerror = web.onclose = () => resolve(null);
+      forgetPage = whenPageIsCached(() => {
+        wasCached = true;
+        web.close();
+        resolve(null);
+      });
     }));
+    forgetPage();
+    if (wasCached) return Socket.open(endpoint, { apiKey, timeoutMs }, tell);
     if (!socket) web?.close();
     return socket ?? null;
   }
@@ -375,11 +387,21 @@ export class Socket {
     });
   }
 
+  /* Closes the socket as if the page had been closed. Requests fail as after a broken connection,
+   * so that they are repeated where that is safe, but the node does not count as failed. */
+  #leaveWithPage() {
+    const error = faultOf(this.endpoint, 'unreachable', 'the page was left');
+    for (const { reject } of this.#questions) reject(error);
+    for (const { reject } of this.#waiting) reject(this.#unheard());
+    this.close(null, CLOSE_LEFT);
+  }
+
   /** @param {AuroraError|null} [error] null if the socket is closed on purpose */
   close(error = null, code = 1000) {
     if (!this.isOpen) return;
     this.isOpen = false;
     this.#closing.abort();
+    this.#forgetPage();
     this.#web.onmessage = this.#web.onclose = null;
     this.#web.close(code);
     const why = error ?? faultOf(this.endpoint, 'aborted', 'closed');

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+/* page.js - reports when the browser puts the page into its back/forward cache, and restores it
+ *
+ * A cached page runs no code, but the browser may keep its WebSockets open and answer their pings.
+ * So the client must close them itself. A page that is closed or reloaded needs none of this.
+ *
+ * A frozen background tab is not a cached page: it keeps its connections, and reads its messages
+ * when it resumes. */
+import { isPage } from './timers.js';
+
+/** @type {Set<() => void>} */
+const hooks = new Set();
+/** @type {Promise<void> | null} resolves when the page is restored; null unless it was left */
+let restored = null;
+let isListening = false;
+
+/** @param {PageTransitionEvent} event */
+function onPageHide({ persisted }) {
+  if (!persisted) return;
+  const waiting = new AbortController(), { signal } = waiting;
+  const runHooks = () => {
+    waiting.abort();
+    for (const hook of [...hooks]) hook();
+  };
+  /* The program's own `pagehide` listeners must run first, since they may send a last message. A
+   * listener that is added while the event is captured runs last. Chromium skips such a listener,
+   * but fires `freeze` afterwards. */
+  addEventListener('pagehide', runHooks, { signal });
+  document.addEventListener('freeze', runHooks, { signal });
+  restored = new Promise((resolve) => {
+    addEventListener('pageshow', () => {
+      waiting.abort();
+      restored = null;
+      resolve();
+    }, { capture: true, once: true });
+  });
+}
+
+/** Calls `hook` whenever the page enters the cache. Hooks run in the order in which they were
+ * added. Returns a function that removes the hook.
+ * @param {() => void} hook @returns {() => void} */
+export function whenPageIsCached(hook) {
+  if (!isPage) return () => {};
+  if (!isListening) globalThis.addEventListener?.('pagehide', onPageHide, { capture: true });
+  isListening = true;
+  hooks.add(hook);
+  return () => hooks.delete(hook);
+}
+
+export const isPageCached = () => restored !== null;
+
+/** Resolves as soon as the page is not in the cache. */
+export async function untilPageIsShown() {
+  while (restored) await restored;
+}
