@@ -100,6 +100,7 @@ paths:
         - {$ref: "#/components/parameters/Serving"}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100000, default: 10000}, description:
             "The maximum number of peers: 10,000 by default, and up to 100,000"}
+        - {$ref: "#/components/parameters/Sample"}
         - name: reputation
           in: query
           description: If `true`, adds each peer's reputation as `reputation_hint`
@@ -179,6 +180,7 @@ paths:
         - {$ref: "#/components/parameters/Serving"}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000, default: 10000}, description:
             "The number of peers on a page: 10,000 by default, which is also the maximum"}
+        - {$ref: "#/components/parameters/Sample"}
         - name: sort
           in: query
           description: Sorts by `peer_id` (the default), `registered_at` or `-registered_at`
@@ -1923,6 +1925,13 @@ components:
         If `true`, returns only those of the matching peers that should get traffic, as DNS does. On `/discover`, it
         implies `with_health=true`.
       schema: {type: boolean, default: false}
+    Sample:
+      name: sample
+      in: query
+      description: >-
+        Returns up to this many matching peers, chosen uniformly at random, in random order. The response has no ETag.
+        On `/v1/peers`, it cannot be combined with `sort` or `cursor`.
+      schema: {type: integer, minimum: 1, maximum: 1000}
     MinReputation:
       name: min_reputation
       in: query

@@ -199,6 +199,11 @@ export interface DiscoverFilter extends Filter {
   reputation?: boolean;
 }
 
+export interface DiscoverOptions {
+  /** Returns at most this many peers (1 to 1,000), chosen uniformly at random, in random order. */
+  sample?: number;
+}
+
 /** Which peers to match: an archetype, a list of archetypes that a peer must all have, or a
  * filter. */
 type Wanted<Conditions = Filter> = string | string[] | Conditions | null;
@@ -230,7 +235,8 @@ export function discovery_register(endpoint: string, peerId: string, archetypes?
  * the filter is a non-empty string, it is the only archetype that they need. */
 export function discovery_find_peers(endpoint: string, peerId?: string | null,
                                      archetypes?: string | string[] | null,
-                                     filter?: DiscoverFilter | string | null): Promise<Peer[]>;
+                                     filter?: (DiscoverFilter & DiscoverOptions) | string | null):
+  Promise<Peer[]>;
 export function discovery_heartbeat(endpoint: string, peerId: string): Promise<Renewed>;
 export function discovery_health(endpoint: string): Promise<{ status: string }>;
 /** Returns a client whose peer is not registered yet. */
@@ -540,8 +546,10 @@ export class DiscoveryClient extends Emitter<ClientEvents> {
   /** Stops the heartbeats and removes the peer, even if other programs or tabs share it. */
   deregister(): Promise<void>;
 
-  /** Returns all matching peers. Throws `invalid` for an unknown filter field. */
-  discover(wanted?: Wanted<DiscoverFilter>): Promise<Peer[]>;
+  /** Returns all matching peers, or a random `sample` of them. Throws `invalid` for an unknown
+   * filter field. */
+  discover(wanted?: Wanted<DiscoverFilter & DiscoverOptions>): Promise<Peer[]>;
+  discover(wanted: Wanted<DiscoverFilter>, options: DiscoverOptions): Promise<Peer[]>;
   /** Returns one of the matching peers that should get traffic, at random by weight, or null. With
    * `cached`, uses the last list of a watch, which runs from the first call until close(). */
   choose(wanted?: Wanted<DiscoverFilter>, options?: { cached?: boolean }): Promise<Peer | null>;

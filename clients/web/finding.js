@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 /* finding.js - finds, awaits and watches other peers */
-import { AuroraError, faultOf } from './error.js';
+import { AuroraError, faultOf, invalid } from './error.js';
 import { Emitter } from './events.js';
 import { hexOf } from './identity.js';
 import { Nodes, RETRY_MAX_MS } from './nodes.js';
-import { checkNames, filterOf, queryOf } from './query.js';
+import { checkNames, filterOf, queryOf, warnOfNames } from './query.js';
 import { TIMEOUT_MS, request } from './request.js';
 import { clearTimer, msOf, setIdleTimer, setTimer, within } from './timers.js';
 import { PeerWatch } from './watch.js';
@@ -12,6 +12,7 @@ import { PeerWatch } from './watch.js';
 const LOCAL_NODE = 'http://127.0.0.1:4780';
 const DEADLINE_MS = 15000;
 const LIMIT_MAX = 100000; /* the default of 10,000 could leave out all healthy peers */
+const SAMPLE_MAX = 1000;
 const SEARCH_MS = 2000; /* how long other nodes may take to return a complete list */
 const SEARCH_PAUSE = 10; /* after a search in vain, the next waits this many times as long */
 const POLL_MS = 1000; /* between requests for a complete list, while a watch has none */
@@ -46,6 +47,21 @@ async function listOf(nodes, filter) {
   });
   if (Array.isArray(list.peers)) return list;
   throw faultOf(nodes.current, 'nonsense', 'the response has no list of peers');
+}
+
+/* Nodes before 1.9.0 ignore `sample`, so this requests their whole list, and samples it here. */
+async function sampleOf(nodes, filter, sample) {
+  const { limit = LIMIT_MAX } = filter;
+  for (const [name, value, max] of [['sample', sample, SAMPLE_MAX], ['limit', limit, LIMIT_MAX]])
+    if (!Number.isInteger(value) || value < 1 || value > max)
+      throw invalid(name, `must be a whole number from 1 to ${max}, not ${value}`);
+  const size = Math.min(sample, limit);
+  const { peers } = await listOf(nodes, { ...filter, sample: size, limit: LIMIT_MAX });
+  for (let i = 0; i < Math.min(size, peers.length); i++) {
+    const other = i + Math.floor(Math.random() * (peers.length - i));
+    [peers[i], peers[other]] = [peers[other], peers[i]];
+  }
+  return peers.slice(0, size);
 }
 
 /* Returns the peers that should get traffic. If the first node's list is incomplete, returns
@@ -199,10 +215,14 @@ export class Finder extends Emitter {
     }
   }
 
-  async discover(wanted = null) {
-    const filter = filterOf(wanted);
+  async discover(wanted = null, options = {}) {
+    const { sample: inFilter, ...filter } = filterOf(wanted, ['sample']);
+    /* Earlier releases ignored a second argument, such as the index that Array.map passes. */
+    if (typeof options === 'object') warnOfNames(options ?? {}, ['sample']);
+    const sample = options?.sample ?? inFilter ?? null;
     /* discovery_find_peers() returns only the fields of the original service. */
     const withHealth = this.constructor !== Finder || filter.health !== undefined;
+    if (sample !== null) return sampleOf(this.nodes, { ...filter, withHealth }, sample);
     return (await listOf(this.nodes, { ...filter, withHealth })).peers;
   }
 

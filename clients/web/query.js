@@ -111,12 +111,13 @@ const HEALTH_STATES = ['healthy', 'unhealthy', 'unknown'];
  * Converts a single archetype or a list of them to a filter object. Returns filter objects
  * unchanged.
  * @param {any} wanted
- * @returns {import('./aurora.js').DiscoverFilter}
+ * @param {string[]} [more] further fields that the caller accepts
+ * @returns {import('./aurora.js').DiscoverFilter & import('./aurora.js').DiscoverOptions}
  */
-export function filterOf(wanted) {
+export function filterOf(wanted, more = []) {
   if (typeof wanted === 'string' || Array.isArray(wanted)) return { archetypes: wanted };
   if (typeof (wanted ?? {}) !== 'object') throw invalid('filter', 'must be a name or an object');
-  checkNames(wanted ?? {}, FILTERS);
+  checkNames(wanted ?? {}, [...FILTERS, ...more]);
   return wanted ?? {};
 }
 
@@ -127,7 +128,7 @@ const encoded = (text) => (/^[\w.-]*$/.test(text) ? text
 
 /**
  * @param {import('./aurora.js').DiscoverFilter & {key?: string, withHealth?: boolean,
- *   serving?: boolean} | null} [filter]
+ *   serving?: boolean, sample?: number} | null} [filter]
  * @returns {string} '' or '?...'
  */
 export function queryOf(filter) {
@@ -147,6 +148,7 @@ export function queryOf(filter) {
   }
   if (filter?.withHealth) add('with_health', true);
   if (filter?.limit !== undefined) add('limit', filter.limit);
+  if (filter?.sample !== undefined) add('sample', filter.sample);
   if (filter?.key !== undefined) add('key', filter.key);
   if (filter?.minReputation !== undefined)
     add('min_reputation', Math.round(filter.minReputation * 100) / 100);

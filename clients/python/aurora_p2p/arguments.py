@@ -41,6 +41,12 @@ def seconds(name: str, value: Any) -> float:
     return checked
 
 
+def count(name: str, value: Any, most: int) -> int:
+    if isinstance(value, bool) or not isinstance(value, int) or not 1 <= value <= most:
+        raise AuroraArgumentError(f"{name}: must be a whole number from 1 to {most}, not {value!r}")
+    return int(value)
+
+
 def key_of(value: Any) -> str:
     """Returns a message's idempotency key, by default a random one."""
     if value is None:

@@ -29,6 +29,7 @@ Chooser = Callable[[], "PeerInfo | None"]
 WITH_HEALTH = ("with_health", "true")
 NO_RESPONSE = "choose: no node has responded"
 LIMIT_MAX = ("limit", "100000")  # the default of 10,000 could leave out all healthy peers
+SAMPLE_MAX = 1000
 SEARCH_S = 2.0  # how long other nodes may take to return a complete list
 SEARCH_PAUSE = 10  # after a search in vain, the next one waits this many times as long as it took
 POLL_S = 1.0  # between requests for a complete list, while a watch has none
@@ -66,6 +67,7 @@ class Finder(Hearer):
         reputation: bool = False,
         min_reputation: float | None = None,
         health: Texts = None,
+        sample: int | None = None,
     ) -> list[PeerInfo]:
         """Returns the registered peers, sorted by id, without this one.
 
@@ -76,12 +78,18 @@ class Finder(Hearer):
         reputation: sets each peer's `reputation_hint`, which summarizes its recent jobs.
         min_reputation: 0 to 1; only peers with at least this `score` in that hint.
         health: "healthy", "unhealthy", "unknown", a list of these, or "any". Default: any.
+        sample: 1 to 1,000; at most this many peers, chosen uniformly at random, in random order.
         Calls `on_peer_discovered` for each peer. Raises AuroraError.
         """
         exclude = None if include_self else self.peer_id
         params = arguments.filters(archetype, metadata, exclude, min_reputation, health)
         if reputation:
             params.append(("reputation", "true"))
+        if sample is not None:
+            size = arguments.count("sample", sample, SAMPLE_MAX)
+            if limit is not None:
+                size = min(size, arguments.count("limit", limit, int(LIMIT_MAX[1])))
+            return await self._announced(await _sample(self._nodes, params, size))
         if limit is not None:
             params.append(("limit", str(limit)))
         return await self._announced(await _list(self._nodes, params))
@@ -240,6 +248,14 @@ def _chooser(peers: list[PeerInfo], are_serving: bool) -> Chooser:
 async def _list(nodes: Nodes, params: Params, url: str | None = None) -> Message:
     query = [*params, WITH_HEALTH]
     return await nodes.ask("GET", "/discover", params=query, read=_with_peers, only=url)
+
+
+async def _sample(nodes: Nodes, filters: Params, size: int) -> Message:
+    """Nodes before 1.9.0 ignore `sample`, so this requests their whole list, and samples that."""
+    answer = await _list(nodes, [*filters, ("sample", str(size)), LIMIT_MAX])
+    peers = answer["peers"]
+    # The module's shared generator would repeat itself in programs that call random.seed().
+    return {**answer, "peers": random.Random().sample(peers, min(size, len(peers)))}
 
 
 async def _best_list(nodes: Nodes, filters: Params) -> Message:

@@ -7,6 +7,7 @@
 
 #include "base/cells.h"
 #include "base/mem.h"
+#include "base/prng.h"
 #include "node/cluster/view/peer_sort.h"
 #include "node/cluster/view/view.h"
 
@@ -345,4 +346,14 @@ struct view_peer *peer_order_any(const struct peer_order *order, struct peer_ord
         place->index = 0;
     }
     return cells_at(order->cells, order->blocks[place->block].block->peers[place->index++]);
+}
+
+struct view_peer *peer_order_probe(const struct peer_order *order, struct prng *prng)
+{
+    assert(order->count > 0);
+    const struct peer_order_block *block =
+        order->blocks[prng_below(prng, (uint32_t)order->block_count)].block;
+    uint32_t slot = prng_below(prng, PEER_ORDER_BLOCK_MAX);
+
+    return slot < block->count ? cells_at(order->cells, block->peers[slot]) : NULL;
 }

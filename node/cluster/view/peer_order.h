@@ -14,6 +14,7 @@
 #include "node/cluster/view/limits.h"
 
 struct cells;
+struct prng;
 struct view_peer;
 
 struct peer_order_block;
@@ -57,3 +58,7 @@ struct view_peer *peer_order_next(const struct peer_order *, struct peer_order_p
 /* Like peer_order_next, but in no particular order, which avoids sorting after many changes. Starts
  * again after the last peer. The set must not be empty. */
 struct view_peer *peer_order_any(const struct peer_order *, struct peer_order_place *);
+/* Returns the peer in a random slot of a random block, or NULL if that slot is empty. Every peer is
+ * equally likely, however full its block is. No block is empty, so on average at least one probe in
+ * PEER_ORDER_BLOCK_MAX finds a peer. The set must not be empty. */
+struct view_peer *peer_order_probe(const struct peer_order *, struct prng *);

@@ -144,6 +144,11 @@ void selection_begin(struct selection *selection, const struct view *view,
         selection->place = peer_order_after(selection->order, after);
 }
 
+size_t selection_candidate_count(const struct selection *selection)
+{
+    return selection->order == NULL ? 0 : selection->order->count;
+}
+
 struct view_peer *selection_next(struct selection *selection)
 {
     return selection->order == NULL ? NULL : peer_order_next(selection->order, &selection->place);

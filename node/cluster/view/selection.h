@@ -19,6 +19,8 @@ struct selection {
 /* Starts after the peer id `after`, or at the beginning if that is empty. */
 void selection_begin(struct selection *, const struct view *, const struct peer_query *,
                      struct span after);
+/* Returns the size of the index, which no number of matches can exceed. */
+size_t selection_candidate_count(const struct selection *);
 /* Returns the next candidate, or NULL at the end. Check it with selection_takes. */
 struct view_peer *selection_next(struct selection *);
 /* Returns true if a candidate matches the query. Ignores the query's cursor and limit. */

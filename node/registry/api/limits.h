@@ -55,6 +55,10 @@
 /* Maximum number of peers in one response, which is about 30 MB of JSON. For more, clients use the
  * cursor of /v1/peers. */
 #define QUERY_LIMIT_MAX 100000
+/* Largest value of `sample`. Samples are not cached, and writing one takes about a millisecond. */
+#define QUERY_SAMPLE_MAX 1000
+/* Most peers in a response or a watch for a public token, which anybody can use. */
+#define PUBLIC_LIST_MAX 1000
 
 /* Maximum number of STUN and TURN servers that a browser gets. It tries all of them, which takes
  * time. Chromium accepts 32 TURN URLs, and most servers have two. */

@@ -52,15 +52,23 @@ static bool text_is_true(struct span text)
  *
  * HTML forms also send empty fields, so an empty value counts as absent, except for meta.KEY. */
 
-static bool limit_read(struct query *query, struct span text, uint64_t max)
+/* Parameters that depend on others, and so take effect after all have been read. */
+struct deferred {
+    struct span cursor;
+    size_t sample; /* 0 if it is absent */
+    bool has_sort;
+};
+
+static bool count_read(struct query *query, const char *name, struct span text, uint64_t max,
+                       size_t *out)
 {
-    uint64_t limit;
+    uint64_t count;
 
     if (text.len == 0)
         return true;
-    if (!input_number(text, max, &limit) || limit < 1)
-        return query_refuse(query, "limit: must be a whole number from 1 to %" PRIu64, max);
-    query->peers.limit = limit;
+    if (!input_number(text, max, &count) || count < 1)
+        return query_refuse(query, "%s: must be a whole number from 1 to %" PRIu64, name, max);
+    *out = count;
     return true;
 }
 
@@ -234,9 +242,9 @@ void peer_cursor_write(enum peer_sort sort, uint64_t registered_wall_ms, struct 
 
 static bool unknown_read(struct query *query, struct span name, enum query_kind kind)
 {
-    static const char *const known[] = {"archetype",  "exclude",        "health",
-                                        "serving",    "limit",          "with_health",
-                                        "reputation", "min_reputation", "meta.KEY"};
+    static const char *const known[] = {"archetype", "exclude",     "health",     "serving",
+                                        "limit",     "with_health", "reputation", "min_reputation",
+                                        "meta.KEY",  "sample"};
 
     if (kind == QUERY_DISCOVER && query->meant == NULL) {
         query->ignored = name;
@@ -265,22 +273,38 @@ static bool cursor_read(struct query *query, struct span text)
     return true;
 }
 
+static bool sample_apply(struct query *query, const struct deferred *deferred)
+{
+    if (deferred->has_sort || deferred->cursor.len > 0)
+        return query_refuse(query, "sample: cannot be combined with %s, because a sample is random",
+                            deferred->has_sort ? "sort" : "cursor");
+    query->is_sample = true;
+    if (deferred->sample < query->peers.limit)
+        query->peers.limit = deferred->sample;
+    return true;
+}
+
 static bool listing_read(struct query *query, const struct http_parameter *parameter,
-                         enum query_kind kind, struct span *cursor)
+                         enum query_kind kind, struct deferred *deferred)
 {
     struct span name = parameter->name, value = parameter->value;
     bool is_v1 = kind == QUERY_V1;
 
     if (span_is(name, "limit"))
-        return limit_read(query, value, is_v1 ? QUERY_LIMIT_DEFAULT : QUERY_LIMIT_MAX);
+        return count_read(query, "limit", value, is_v1 ? QUERY_LIMIT_DEFAULT : QUERY_LIMIT_MAX,
+                          &query->peers.limit);
     if (kind == QUERY_TARGETS)
         return unknown_read(query, name, kind);
+    if (span_is(name, "sample"))
+        return count_read(query, "sample", value, QUERY_SAMPLE_MAX, &deferred->sample);
     if (is_v1 && span_is(name, "cursor")) {
-        *cursor = value;
+        deferred->cursor = value;
         return true;
     }
-    if (is_v1 && span_is(name, "sort"))
+    if (is_v1 && span_is(name, "sort")) {
+        deferred->has_sort |= value.len > 0;
         return sort_read(query, value);
+    }
     if (is_v1 && span_is(name, "contains"))
         return contains_read(query, value);
     if (is_v1 && span_is(name, "status"))
@@ -307,7 +331,7 @@ static bool listing_read(struct query *query, const struct http_parameter *param
 }
 
 static bool parameter_read(struct query *query, const struct http_parameter *parameter,
-                           enum query_kind kind, struct span *cursor)
+                           enum query_kind kind, struct deferred *deferred)
 {
     struct span name = parameter->name, value = parameter->value;
 
@@ -352,7 +376,7 @@ static bool parameter_read(struct query *query, const struct http_parameter *par
     if (kind != QUERY_TARGETS && span_is(name, "serving"))
         return serving_read(query, value);
     if (kind != QUERY_WATCH)
-        return listing_read(query, parameter, kind, cursor);
+        return listing_read(query, parameter, kind, deferred);
     if (!span_is(name, "last_event_id"))
         return unknown_read(query, name, kind);
     query->last_event_id = value;
@@ -363,7 +387,7 @@ bool query_read(struct query *query, struct span text, enum query_kind kind)
 {
     struct http_query reader;
     struct http_parameter parameter;
-    struct span cursor = {NULL, 0};
+    struct deferred deferred = {0};
     enum http_query_next next;
 
     memset(query, 0, offsetof(struct query, text));
@@ -372,9 +396,11 @@ bool query_read(struct query *query, struct span text, enum query_kind kind)
         return query_refuse(query, "query: too long");
     http_query_begin(&reader, text, query->text);
     while ((next = http_query_next(&reader, &parameter)) == QUERY_PARAMETER)
-        if (!parameter_read(query, &parameter, kind, &cursor))
+        if (!parameter_read(query, &parameter, kind, &deferred))
             return false;
     if (next == QUERY_MALFORMED)
         return query_refuse(query, "query: \"%%\" must be followed by two hexadecimal digits");
-    return cursor.len == 0 || cursor_read(query, cursor);
+    if (deferred.sample > 0)
+        return sample_apply(query, &deferred);
+    return deferred.cursor.len == 0 || cursor_read(query, deferred.cursor);
 }

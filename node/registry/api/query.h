@@ -11,8 +11,8 @@
  * and min_reputation. Unknown parameters are ignored by /discover, and rejected by the other
  * routes. */
 enum query_kind {
-    QUERY_DISCOVER = 1, /* /discover: parameters limit, reputation, with_health */
-    QUERY_V1,           /* /v1/peers: parameters limit, sort, cursor, contains, home */
+    QUERY_DISCOVER = 1, /* /discover: parameters limit, sample, reputation, with_health */
+    QUERY_V1,           /* /v1/peers: parameters limit, sample, sort, cursor, contains, home */
     QUERY_WATCH,        /* /v1/watch: parameter last_event_id */
     QUERY_TARGETS,      /* /v1/prometheus: parameter limit */
     QUERY_ASK,          /* choosing a worker for a job: parameter key */
@@ -24,6 +24,7 @@ enum query_kind {
 /* A parsed query. All its spans point into `text`. */
 struct query {
     struct peer_query peers;
+    bool is_sample; /* peers.limit is the size of a random sample */
     bool with_reputation, with_health, with_details;
     bool with_known, omits_weights; /* known=true and weights=false */
     struct span last_event_id; /* only for QUERY_WATCH; data is NULL if the parameter is missing */

@@ -28,6 +28,7 @@ struct cached_answer {
     struct view_stamp moment; /* the version of the peers that the response shows */
     uint64_t date_s;          /* time in the Date header of the response */
     bool is_cut;
+    bool is_sample;   /* it is random, so it is neither cached nor has an ETag */
     bool is_graded;   /* it has only the peers that should get traffic, which time can change */
     bool is_complete; /* the result of api_has_all_peers */
     struct shared_text *body;

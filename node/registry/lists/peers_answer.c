@@ -105,9 +105,10 @@ static struct cached_answer answer_of_now(const struct api *api, enum query_kind
     made.moment = view_stamp_of(&api->view, common_archetype(&api->query.peers));
     made.is_graded = kind == QUERY_TRAEFIK || api->query.peers.is_serving;
     made.is_complete = api_has_all_peers(api);
+    made.is_sample = api->query.is_sample;
     if (kind == QUERY_DISCOVER || kind == QUERY_V1)
         query_warning_write(&api->view, &api->query, made.warning);
-    if (!made.is_graded)
+    if (!made.is_graded && !made.is_sample)
         etag_write(api, kind, asked, made.etag);
     return made;
 }
@@ -212,8 +213,8 @@ void peers_answer_found(struct api *api, struct http_exchange *exchange, struct 
         return;
     made->date_s = api->http.date_s;
     api->listed_ms = api->http.now_ms;
-    if (!view_is_unchanged(&api->view, made->moment))
-        made->etag[0] = '\0'; /* no ETag: the view changed during the search */
+    if (made->is_sample || !view_is_unchanged(&api->view, made->moment))
+        made->etag[0] = '\0'; /* the same query on the same view may give another list */
     else if (!made->is_graded || serving_is_settled(&api->view))
         answer_cache_put(api->cache, made, asked);
     answer_with(api, exchange, made);

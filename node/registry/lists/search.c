@@ -6,9 +6,11 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "crypto/key.h"
 #include "node/cluster/view/ranking.h"
 #include "node/cluster/view/selection.h"
 #include "node/registry/api/api_answer.h"
+#include "node/registry/lists/sample.h"
 #include "node/registry/lists/serving.h"
 
 #define LOOKS_PER_TIME 64 /* number of peers to check before checking the time again */
@@ -23,7 +25,8 @@ struct search {
     bool is_found;  /* all peers have been checked; only sorting and writing may be left */
     /* matching peers, if they must be sorted by time before they can be written */
     struct ranking ranking;
-    size_t ranked; /* number of peers in `ranking` that have been written */
+    struct sample sample; /* replaces `ranking` if made.is_sample is set */
+    size_t written;       /* number of peers in `ranking` or `sample` that have been written */
     /* the unfinished list between two steps, when other requests use the scratch buffer */
     struct buffer text;
     size_t asked_len;
@@ -63,6 +66,13 @@ struct span search_place(const struct peer_query *query, const struct listing *l
     return query->has_cursor && query->sort == SORT_PEER_ID ? query->cursor_id : span_of(NULL, 0);
 }
 
+static void search_rewind(struct search *search)
+{
+    sample_free(&search->sample);
+    blob_release(search->listing.last);
+    search->listing.last = NULL;
+}
+
 /* Checks peers until all are done or the page is full. Returns false if time runs out before
  * that. */
 static bool search_look(struct api *api, struct search *search)
@@ -97,6 +107,14 @@ static bool search_look(struct api *api, struct search *search)
     return true;
 }
 
+/* Like search_look, but chooses peers at random. */
+static bool search_sample(struct api *api, struct search *search)
+{
+    search->sample.size = api->query.peers.limit;
+    return sample_advance(&search->sample, api, &search->listing, &search->serving,
+                          &api->searches->prng);
+}
+
 /* Sorts the matching peers. Returns false if time runs out first. */
 static bool search_rank(struct api *api, struct search *search)
 {
@@ -113,12 +131,17 @@ static bool search_rank(struct api *api, struct search *search)
     return true;
 }
 
-/* Writes the sorted peers, except those that have since disappeared or no longer match. Returns
- * false if time runs out first. */
-static bool search_list_ranked(struct api *api, struct search *search)
+/* Writes the sorted or sampled peers, except those that have since disappeared or no longer match.
+ * Returns false if time runs out first. */
+static bool search_list_chosen(struct api *api, struct search *search)
 {
-    while (search->ranked < search->ranking.count && !api->scratch.is_full) {
-        const struct blob *record = search->ranking.all[search->ranked++].record;
+    bool is_sample = search->made.is_sample;
+    size_t count = is_sample ? search->sample.count : search->ranking.count;
+
+    while (search->written < count && !api->scratch.is_full) {
+        size_t index = search->written++;
+        const struct blob *record =
+            is_sample ? search->sample.records[index] : search->ranking.all[index].record;
         struct view_peer *peer =
             view_peer_find(&api->view, statement_peer_id_of(blob_span(record)));
 
@@ -138,25 +161,25 @@ static bool search_advance(struct api *api, struct search *search)
         return traefik_advance(api, &search->listing);
     time_text_iso(api->http.wall_us, api->now_text);
     if (!search->is_found) {
-        if (!serving_grade(&search->serving, api, &api->query.peers) || !search_look(api, search))
+        if (!serving_grade(&search->serving, api, &api->query.peers) ||
+            !(search->made.is_sample ? search_sample : search_look)(api, search))
             return false;
         if (search->serving.has_peers && !api->query.peers.has_cursor &&
-            search->listing.count + search->ranking.count == 0) {
+            search->listing.count + search->ranking.count + search->sample.count == 0) {
             /* The best peers have failed since they were graded, so start again. */
             search->serving = (struct serving){0};
-            blob_release(search->listing.last);
-            search->listing.last = NULL;
+            search_rewind(search);
             return false;
         }
         search->is_found = true;
     }
-    return search_rank(api, search) && search_list_ranked(api, search);
+    return search_rank(api, search) && search_list_chosen(api, search);
 }
 
 static void search_clear(struct search *search)
 {
     ranking_free(&search->ranking);
-    blob_release(search->listing.last);
+    search_rewind(search);
     buffer_free(&search->listing.traefik.names);
     table_free(&search->listing.traefik.hosts);
     buffer_free(&search->text);
@@ -251,7 +274,11 @@ static struct search *search_new(const struct search *begun, struct span asked)
 
 void search_init(struct api *api)
 {
+    uint8_t seed[32];
+
     api->searches = mem_alloc(sizeof *api->searches);
+    key_random(seed, sizeof seed);
+    prng_seed(&api->searches->prng, seed);
     TAILQ_INIT(&api->searches->all);
 }
 

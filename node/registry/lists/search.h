@@ -12,6 +12,7 @@
 #include <sys/queue.h>
 
 #include "base/json_writer.h"
+#include "base/prng.h"
 #include "node/registry/lists/answer_cache.h"
 #include "node/registry/lists/traefik.h"
 #include "node/system/time_text.h"
@@ -24,6 +25,7 @@ struct view_peer;
 struct searches {
     TAILQ_HEAD(, search) all; /* searches that are waiting for their next step */
     size_t count;
+    struct prng prng; /* for samples */
 };
 
 /* The list of peers that is being written into the scratch buffer. */

@@ -1,0 +1,224 @@
+// SPDX-License-Identifier: Apache-2.0
+/* test_sample.c - sample=N returns distinct peers, uniformly at random, at a cost that depends
+ * on N */
+#include <criterion/criterion.h>
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/registry/lists/search.h"
+#include "node/system/unlisted.h"
+#include "tests/node/asking.h"
+
+#define PEERS_MAX 20000
+#define SEED      134
+
+static void begin(void)
+{
+    const uint8_t seed[32] = {SEED};
+
+    stage_begin();
+    prng_seed(&stage->api.searches->prng, seed);
+}
+
+TestSuite(sample, .init = begin, .fini = stage_end, .timeout = 120);
+
+static const char *id_of(unsigned number)
+{
+    static char id[16];
+
+    snprintf(id, sizeof id, "p%05u", number);
+    return id;
+}
+
+static void peers_add(unsigned from, unsigned to, const char *archetypes, const char *metadata)
+{
+    for (unsigned number = from; number < to; number++)
+        stage_peer(stage, STAGE_OTHER, id_of(number), archetypes, metadata);
+}
+
+/* Writes the numbers of the listed peers to `numbers`, and returns how many there are. */
+static size_t numbers_in(const char *response, unsigned numbers[QUERY_SAMPLE_MAX])
+{
+    static const char key[] = "\"peer_id\":\"p";
+    bool is_listed[PEERS_MAX] = {false};
+    size_t count = 0;
+
+    cr_assert_eq(answer_status(response), 200, "%s", response);
+    for (const char *at = response; (at = strstr(at, key)) != NULL; at++) {
+        unsigned number = (unsigned)strtoul(at + strlen(key), NULL, 10);
+
+        cr_assert(count < QUERY_SAMPLE_MAX && !is_listed[number], "peer %u", number);
+        is_listed[number] = true;
+        numbers[count++] = number;
+    }
+    return count;
+}
+
+static size_t count_at(const char *target)
+{
+    unsigned numbers[QUERY_SAMPLE_MAX];
+
+    return numbers_in(answer_to("GET", target, NULL), numbers);
+}
+
+/* Pearson's chi-squared test, with a margin of five standard deviations. */
+static void assert_even(const unsigned *counts, size_t population, const char *target)
+{
+    double total = 0, chi_squared = 0, degrees = (double)population - 1;
+    size_t seen = 0;
+
+    for (size_t i = 0; i < PEERS_MAX; i++) {
+        total += counts[i];
+        seen += counts[i] > 0;
+    }
+    cr_assert_leq(seen, population, "%s", target);
+    double expected = total / (double)population;
+    for (size_t i = 0; i < PEERS_MAX; i++)
+        chi_squared += counts[i] > 0 ? pow(counts[i] - expected, 2) / expected : 0;
+    chi_squared += (double)(population - seen) * expected;
+    cr_assert_lt(chi_squared, degrees + 5 * sqrt(2 * degrees), "%s: chi-squared is %.0f (seed %d)",
+                 target, chi_squared, SEED);
+}
+
+/* Checks both who is in the samples and who comes first, because clients take the first few. */
+static void assert_uniform(const char *target, size_t size, size_t population)
+{
+    static unsigned anywhere[PEERS_MAX], first[PEERS_MAX];
+    unsigned numbers[QUERY_SAMPLE_MAX];
+
+    memset(anywhere, 0, sizeof anywhere);
+    memset(first, 0, sizeof first);
+    for (size_t round = 0; round < 5 * population + 200; round++) {
+        char *response = stage_request(stage, "GET", target, "", NULL);
+
+        cr_assert_eq(numbers_in(response, numbers), size, "%s", target);
+        free(response);
+        first[numbers[0]]++;
+        for (size_t i = 0; i < size; i++)
+            anywhere[numbers[i]]++;
+    }
+    assert_even(anywhere, population, target);
+    assert_even(first, population, target);
+}
+
+Test(sample, is_uniform_although_blocks_are_uneven)
+{
+    peers_add(0, 4 * PEER_ORDER_BLOCK_MAX, "web", "{}");
+    for (unsigned number = 0; number < 2 * PEER_ORDER_BLOCK_MAX; number++)
+        if (number % 32 != 0)
+            stage_peer_gone(stage, id_of(number), PEER_DOWN_EXPIRED);
+    assert_uniform("/discover?archetype=web&sample=10", 10, 2 * PEER_ORDER_BLOCK_MAX + 8);
+    assert_uniform("/v1/peers?sample=1&exclude=p00000", 1, 2 * PEER_ORDER_BLOCK_MAX + 7);
+}
+
+Test(sample, is_uniform_if_few_candidates_match)
+{
+    peers_add(0, 10, "web", "{\"room\":1}");
+    peers_add(10, 290, "web", "{}");
+    peers_add(290, 300, "web", "{\"room\":1}");
+    stage->api.http.until_us = 0; /* many steps */
+    assert_uniform("/discover?meta.room=1&sample=3", 3, 20);
+    assert_uniform("/discover?meta.room=1&sample=11", 11, 20); /* probing often fails */
+    assert_uniform("/discover?meta.room=1&sample=19", 19, 20);
+    assert_uniform("/v1/peers?meta.room=1&sample=1000", 20, 20);
+}
+
+Test(sample, omits_internal_peers_and_those_that_get_no_traffic)
+{
+    peers_add(0, 20, "web", "{}");
+    peers_add(20, 300, ARCHETYPE_UNLISTED, "{}");
+    assert_uniform("/discover?sample=5", 5, 20);
+    stage_peer(stage, STAGE_OWN, id_of(300), "web", "{}");
+    stage_home(stage, STAGE_OTHER, HOME_GONE, STAGE_WALL_MS - 3600000);
+    cr_assert_eq(count_at("/discover?archetype=web&serving=true&sample=5"),
+                 count_at("/discover?archetype=web&serving=true"));
+    cr_assert_eq(count_at("/discover?archetype=web&serving=true&sample=5"), 1);
+}
+
+/* With no time to spare, a step ends after a fixed number of probes or peers. */
+static unsigned steps_for(const char *target)
+{
+    char request[128];
+    unsigned steps = 0;
+
+    snprintf(request, sizeof request, "GET %s HTTP/1.1\r\nHost: n1\r\n\r\n", target);
+    stage->api.http.until_us = 0;
+    struct http_conn *conn = conn_told(request);
+    while (stage_step(stage))
+        steps++;
+    cr_assert(hears(conn, 200, "\"count\":200"));
+    return steps;
+}
+
+Test(sample, cost_does_not_grow_with_the_archetype)
+{
+    const char *target = "/discover?archetype=web&exclude=p00007&sample=200";
+
+    peers_add(0, PEERS_MAX / 10, "web", "{}");
+    unsigned steps = steps_for(target);
+    peers_add(PEERS_MAX / 10, PEERS_MAX, "web", "{}");
+    cr_assert(steps > 0 && steps < 12, "%u steps (seed %d)", steps, SEED);
+    cr_assert_leq(steps_for(target), steps + 1, "seed %d", SEED);
+}
+
+Test(sample, stays_distinct_while_peers_change_between_steps)
+{
+    unsigned numbers[QUERY_SAMPLE_MAX];
+
+    peers_add(0, 500, "web", "{}");
+    stage->api.http.until_us = 0;
+    struct http_conn *conn = conn_told("GET /discover?sample=200 HTTP/1.1\r\nHost: n1\r\n\r\n");
+    while (stage_step(stage))
+        peers_add(0, 500, "web", "{}");
+    cr_assert_eq(numbers_in(answer_heard(conn), numbers), 200);
+    conn = conn_told("GET /discover?archetype=web&sample=200 HTTP/1.1\r\nHost: n1\r\n\r\n");
+    for (unsigned number = 0; number < 500; number++)
+        stage_peer_gone(stage, id_of(number), PEER_DOWN_EXPIRED);
+    while (stage_step(stage))
+        continue;
+    cr_assert_eq(numbers_in(answer_heard(conn), numbers), 0);
+}
+
+Test(sample, repeated_request_gets_a_new_sample_without_etag_or_cursor)
+{
+    const char *request = "GET /v1/peers?sample=9 HTTP/1.1\r\nHost: n1\r\nIf-None-Match: *\r\n\r\n";
+    struct http_conn *conn = stage_connect(stage);
+    const char *before = "";
+
+    peers_add(0, 100, "web", "{}");
+    for (int i = 0; i < 4; i++) {
+        http_conn_feed(conn, request, strlen(request));
+        const char *response = answer_heard(conn);
+
+        cr_assert(says(response, "\"count\":9,\"cursor\":null") && says(response, "no-store"));
+        cr_assert_null(strstr(response, "ETag: "));
+        cr_assert_null(strstr(response, "X-Aurora-Truncated: "));
+        cr_assert_str_neq(response, before);
+        before = response;
+    }
+}
+
+Test(sample, parameters_are_checked)
+{
+    static const char *const refused[][2] = {
+        {"/discover?sample=0", "sample: must be a whole number from 1 to 1000"},
+        {"/discover?sample=few", "sample: must be"},
+        {"/v1/peers?sample=1001", "sample: must be"},
+        {"/v1/peers?sort=peer_id&sample=1", "sample: cannot be combined with sort"},
+        {"/v1/peers?sample=1&cursor=x", "sample: cannot be combined with cursor"},
+        {"/v1/watch?sample=1", "sample: unknown"},
+        {"/v1/prometheus?sample=1", "sample: unknown"},
+        {"/v1/traefik?sample=1", "sample: unknown"},
+        {"/v1/services?sample=1", "sample: unknown"},
+    };
+
+    peers_add(0, 10, "web", "{}");
+    for (size_t i = 0; i < sizeof refused / sizeof *refused; i++)
+        cr_assert(answers("GET", refused[i][0], NULL, 400, refused[i][1]));
+    cr_assert_eq(count_at("/discover?sample="), 10);
+    cr_assert_eq(count_at("/discover?sample=5&limit=3"), 3);
+    cr_assert_eq(count_at("/v1/peers?limit=7&sample=5&sort=&cursor="), 5);
+    cr_assert_eq(count_at("/discover?sample=5&archetype=none"), 0);
+}
