@@ -77,8 +77,8 @@ export class Life extends Peer {
     this.#wait = waitOf(options.wait);
     this.nodes.on('renewed', (answer) => this.#renewed(answer));
     if (this.nodes.tokenFile) this.nodes.on('renewed', () => this.#followToken());
-    this.nodes.on('lost', ({ socket, error }) =>
-      socket === this.socket && this.#lost(socket, error));
+    this.nodes.on('lost', ({ socket, error, reason }) =>
+      socket === this.socket && this.#lost(socket, error, reason));
     this.nodes.on('closed', ({ socket }) => socket === this.#socket && this.#disconnected());
   }
 
@@ -442,9 +442,10 @@ export class Life extends Peer {
       && !members.some(({ release }) => OLD_NODE.test(release ?? '0.'));
   }
 
-  /* Called when the node has lost the peer's lease, but the connection still works. */
-  async #lost(socket, error) {
-    const isEnded = await this.#isEnded().catch(() => false);
+  /* Called when the node has lost the peer's lease, but the connection still works. Nodes before
+   * 1.9.0 send no reason. A public token may not use the routes that then provide it. */
+  async #lost(socket, error, reason) {
+    const isEnded = reason ? reason === 'left' : await this.#isEnded().catch(() => false);
     if (socket !== this.socket) return;
     if (isEnded) {
       this.nodes.release(this.#unkept(), 'peer');

@@ -87,10 +87,10 @@ function checked(text, type) {
 
 /**
  * A WebSocket to a node. It calls `tell` with these events: `renewed` (the peer's lease was
- * renewed), `lost` ({socket, error}: this node no longer holds the peer), `message` ({socket, said:
- * {from, data}}), `withdrawn` ({message: its id}), `group` ({type: 'message' or 'missed', group,
- * ...}), `work` ({socket, said: {type: 'job', 'read', 'stop', 'return', 'move', 'moved' or
- * 'working', ...}}), and `closed` ({socket, error}; no error if the client closed it).
+ * renewed), `lost` ({socket, error, reason}: this node no longer holds the peer), `message`
+ * ({socket, said: {from, data}}), `withdrawn` ({message: its id}), `group` ({type: 'message' or
+ * 'missed', group, ...}), `work` ({socket, said: {type: 'job', 'read', 'stop', 'return', 'move',
+ * 'moved' or 'working', ...}}), and `closed` ({socket, error}; no error if the client closed it).
  */
 export class Socket {
   /** What the socket is currently used for: `peer`, `groups`, `watch`, or single jobs, each at most
@@ -325,7 +325,7 @@ export class Socket {
     else if (said.of === 'watch') this.#watched?.end(error);
     else if (said.of === 'result') this.#warn(error);
     else if (['unknown-peer', 'forbidden'].includes(error.code))
-      this.#tell('lost', { socket: this, error });
+      this.#tell('lost', { socket: this, error, reason: said.reason });
     else if (said.of === undefined) this.#warn(error); /* the node did not understand our message */
     if (!outcome && (status === 401 || said.of === 'register'))
       this.#tell('refused', { socket: this, error });

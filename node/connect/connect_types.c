@@ -11,6 +11,7 @@
 #include "node/connect/connect.h"
 #include "node/registry/api/api_command.h"
 #include "node/registry/api/confirmation.h"
+#include "node/registry/api/departures.h"
 #include "node/registry/lists/watcher.h"
 #include "node/registry/peers/default_address.h"
 #include "node/registry/peers/health_reports.h"
@@ -176,15 +177,45 @@ static bool answered_renewal(struct connect *connect, struct http_exchange *exch
     return status == 200 || lease_is_lost(status);
 }
 
-/* Answers with the error that the node holding the peer's lease would return for a heartbeat. */
+/* Returns why the connection's peer has gone, as /v1/why would, or NULL. A client stays removed
+ * after "left", which nodes before 1.2 also cause when only one of a peer's clients closes. */
+static const char *loss_reason(const struct connect *connect, struct span peer_id)
+{
+    const struct api *api = connect->conn.api;
+    const struct departure *departure = departures_find(api->departures, peer_id);
+    struct caller caller = client_conn_caller(&connect->conn);
+
+    if (connect->lost != RESULT_UNKNOWN_PEER || departure == NULL || !caller_can_read(api, &caller))
+        return NULL;
+    for (size_t i = 0; i < api->view.member_count; i++)
+        if (view_member_is_old(api->view.members[i]))
+            return NULL;
+    return down_reason_of(departure->loss.reason)->name;
+}
+
+/* Answers with the error that the node holding the peer's lease would return for a heartbeat, and
+ * adds the reason if the peer has gone. */
 static void refuse_lost(struct connect *connect, struct http_exchange *exchange)
 {
+    struct api *api = connect->conn.api;
     struct pending *pending = pending_of(exchange);
+    struct span peer_id = span_of(connect->peer_id, connect->peer_id_bytes);
+    const char *reason = loss_reason(connect, peer_id);
+    struct json_writer json;
 
     pending->has_shown_token = true;
     pending->peer_id_bytes = connect->peer_id_bytes;
     memcpy(pending->peer_id, connect->peer_id, connect->peer_id_bytes);
-    api_reply(connect->conn.api, exchange, &(struct gossip_reply){.result = connect->lost});
+    if (reason == NULL) {
+        api_reply(api, exchange, &(struct gossip_reply){.result = connect->lost});
+    } else {
+        api_json_begin(api, &json);
+        writer_put_string(&json, "error", "unknown peer");
+        writer_put_text(&json, "peer_id", peer_id);
+        writer_put_string(&json, "reason", reason);
+        api_json_end(&json);
+        api_answer_scratch(api, exchange, (struct api_answer){.status = 404});
+    }
     connect->lost = RESULT_OK;
 }
 

@@ -74,6 +74,7 @@ class Life:
     _warning: object = None  # the node's warning about the last registration
     _address: str = ""  # address in the last registration
     _over: Connection | None = None  # connection over which the peer is registered, or None
+    _loss_reason: str | None = None  # why the peer has gone, if its node has reported that
     _trouble: Any = None  # last problem that was logged, to avoid repeating it
     _expires: float = math.inf  # when the lease ends, by time.time(), unless a node renews it
     _lookups: asyncio.Task[None] | None = None
@@ -144,6 +145,7 @@ class Life:
 
     def _made(self, connection: Connection | None, expires: Any) -> None:
         self.is_made, self.has_left, self._over = True, False, connection
+        self._loss_reason = None
         self._note_lease(expires)
         if connection is None and self.is_kept:
             self.keeper.look()  # registered over plain HTTP: try to switch to a WebSocket
@@ -392,6 +394,8 @@ class Life:
         """Returns True if another program that shares the peer has removed it on purpose, so that
         we must not register it again. In clusters with old nodes, always returns False, because
         these also report a removal when only one of the programs closes."""
+        if self._loss_reason is not None:  # since 1.9.0; a public token may not use these routes
+            return self._loss_reason == "left"
         with contextlib.suppress(AuroraError, AttributeError, LookupError, TypeError):
             why = await self._nodes.ask("GET", self._path.replace("/v1/peers/", "/v1/why/"))
             members = (await self._nodes.ask("GET", "/v1/members"))["members"]
@@ -599,6 +603,7 @@ class Life:
         elif message.get("type") in ("job", "read", "stop", "move", "moved", "working"):
             self.worker.hear(message)
         elif message.get("of") in ("renewal", "heartbeat") and self._over is not None:
+            self._loss_reason = message.get("reason", self._loss_reason)
             self.keeper.look()
         elif message.get("of") == "result" or "job" in message:
             log.warning("the node rejected a job's result: %s", message.get("error"))

@@ -272,8 +272,25 @@ Test(connect, a_peer_that_is_ended_is_told_at_once)
     cr_assert(answers_with(OPEN, "text {\"type\":\"registered\"", ""));
     cr_assert(answers("DELETE", "/v1/peers/p", NULL, 200, "deregistered"));
     cr_assert_str_eq(hears_now(conn), "text {\"type\":\"error\",\"status\":404,\"of\":\"renewal\","
-                                      "\"error\":\"unknown peer\",\"peer_id\":\"p\"}\n");
+                                      "\"error\":\"unknown peer\",\"peer_id\":\"p\","
+                                      "\"reason\":\"left\"}\n");
     cr_assert(answers_with(OPEN, "text {\"type\":\"registered\"", ""));
+}
+
+Test(connect, loss_reports_an_expiry)
+{
+    registered(OPEN);
+    stage_peer_gone(stage, "p", PEER_DOWN_EXPIRED);
+    cr_assert(says(hears_now(conn), "\"reason\":\"expired\""));
+}
+
+/* Such a member also reports a deregistration when only one of a peer's clients closes. */
+Test(connect, loss_has_no_reason_beside_a_node_older_than_1_2)
+{
+    stage_member(stage, STAGE_OTHER, "old", "");
+    registered(OPEN);
+    stage_peer_gone(stage, "p", PEER_DOWN_DEREGISTERED);
+    cr_assert(says(hears_now(conn), "\"peer_id\":\"p\"}"));
 }
 
 /* When a peer disappears, its connection must renew the lease immediately. The peer's home node may
