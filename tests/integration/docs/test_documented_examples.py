@@ -38,7 +38,7 @@ HELLO_EXAMPLES = ("hello-start", "hello-curl", "hello-script", "hello-page")
 # Languages of output, transcripts and configuration files.
 NOT_PROGRAMS = ("text", "console", "json", "ini", "nginx")
 # Commands that install from the network, or in which the reader must fill in a value.
-NOT_RUN = re.compile("pip install |AURORA_NODE=HOST:|echo SECRET ")
+NOT_RUN = re.compile("pip install |AURORA_NODE=HOST:")
 TIME = re.compile(r"\d{4}-\d\d-\d\dT[\d:.]+")
 
 # Examples that run until they are stopped, with patterns for the output that the page
@@ -238,6 +238,14 @@ def test_endless_example_prints_the_documented_lines(
             RUN[language](programs, text)
     assert patterns
     programs.print_all(patterns)
+    programs.end(are_endless=True)
+
+
+def test_readme_connects_two_browsers(demo: None, programs: Programs) -> None:
+    blocks = manual.parse((ROOT / "README.md").read_text(encoding="utf-8"))
+    (page,) = [block.text for block in blocks if block.language == "html"]
+    run_html(programs, page)
+    programs.print_all(["^window 0: hello from ", "^window 1: hello from "])
     programs.end(are_endless=True)
 
 
