@@ -8,6 +8,7 @@ in for apt-get, scp and make.
 
 import re
 import shutil
+from pathlib import Path
 
 from harness import BUILD
 from hosts import OWNER, PATH, UNIT_DIRECTORY
@@ -65,6 +66,18 @@ def prepare(host):
         write(package / f"systemd/system/{name}.service",
               (UNIT_DIRECTORY / f"{name}.service").read_text())  # fmt: skip
         write(package / "default" / name, "")
+
+
+def add_coturn(host):
+    """Lets apt-get install coturn too. Call this before the machine boots."""
+    package = host.folder / "var/packages/coturn"
+    write(package / "turnserver.conf", Path("/etc/turnserver.conf").read_text())
+    write(package / "systemd/system/coturn.service",
+          (UNIT_DIRECTORY / "coturn.service").read_text())  # fmt: skip
+    (host.folder / "root/home").mkdir()  # the unit hides it
+    for name, entry in (("passwd", "902:902::/:"), ("group", "902:")):
+        with open(host.folder / "etc" / name, "a", encoding="utf-8") as file:
+            file.write(f"turnserver:x:{entry}\n")
 
 
 def add_source(host, others):
