@@ -53,6 +53,7 @@ static const char *const result_names[RESULTS] = {
     [RESULT_ABANDONED] = "abandoned",
     [RESULT_OLD_MEMBER] = "old_member",
     [RESULT_QUOTA_LARGE] = "quota_large",
+    [RESULT_QUOTA_VISITOR] = "quota_visitor",
 };
 
 static const char *const member_names[] = {

@@ -34,15 +34,16 @@ enum gossip_result {
     RESULT_LEAVING,
     /* The current record uses a newer protocol version, so this node must not replace it. */
     RESULT_LATER_VERSION,
-    RESULT_OLD_HOME,    /* the receiver's home node does not support letters */
-    RESULT_AWAY,        /* the letter was not delivered, because its receiver was not connected */
-    RESULT_LOST,        /* the letter was abandoned, and may or may not have been delivered */
-    RESULT_NOT_SAVED,   /* the write is visible, but no node could save it */
-    RESULT_FORBIDDEN,   /* the permit does not cover the peer's record */
-    RESULT_STATIC,      /* the permit does not allow this write to a static service */
-    RESULT_ABANDONED,   /* the client gave up while this node was frozen */
-    RESULT_OLD_MEMBER,  /* some member cannot read large records */
-    RESULT_QUOTA_LARGE, /* see LARGE_RECORDS_MAX_BYTES */
+    RESULT_OLD_HOME,      /* the receiver's home node does not support letters */
+    RESULT_AWAY,          /* the letter was not delivered, because its receiver was not connected */
+    RESULT_LOST,          /* the letter was abandoned, and may or may not have been delivered */
+    RESULT_NOT_SAVED,     /* the write is visible, but no node could save it */
+    RESULT_FORBIDDEN,     /* the permit does not cover the peer's record */
+    RESULT_STATIC,        /* the permit does not allow this write to a static service */
+    RESULT_ABANDONED,     /* the client gave up while this node was frozen */
+    RESULT_OLD_MEMBER,    /* some member cannot read large records */
+    RESULT_QUOTA_LARGE,   /* see LARGE_RECORDS_MAX_BYTES */
+    RESULT_QUOTA_VISITOR, /* see permit.visitor_leases_max */
     RESULTS
 };
 const char *gossip_result_name(enum gossip_result);

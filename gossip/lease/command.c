@@ -12,6 +12,7 @@
 #include "gossip/lease/adopt.h"
 #include "gossip/lease/batch.h"
 #include "gossip/lease/forward.h"
+#include "gossip/lease/holder.h"
 #include "gossip/lease/lease.h"
 #include "gossip/lease/observe.h"
 #include "gossip/lease/permit.h"
@@ -201,8 +202,10 @@ static enum gossip_result take_over(struct gossip *g, struct peer *peer,
     struct record record;
     statement_record_of(peer_winner(g, peer)->blob, &record);
     enum gossip_result result = lease_token_check(&record, command_token(command), false);
+    if (result == RESULT_OK)
+        result = holder_check_visitor(g, peer, &command->permit, 0);
     if (result == RESULT_OK && adopt_peer(g, peer, &result))
-        return RESULT_OK;
+        holder_take(g, peer_lease(g, peer), command->permit.visitor);
     return result;
 }
 
@@ -292,16 +295,23 @@ static void expired_revive(struct gossip *g, struct command *command, struct rec
     uint64_t known = conflict_highest_seq(g, peer);
     struct span refused;
     record.seq = conflict_adoption_seq(known > record.seq ? known : record.seq);
-    if (permit_check(&command->permit, &record, &refused) != RESULT_OK ||
-        adopt_with(g, peer, &record) != RESULT_OK)
+    if (permit_check(&command->permit, &record, &refused) != RESULT_OK)
         return;
-    command_run(g, registry_peer(g, command->peer_id), command, reply);
+    if (holder_check_visitor(g, peer, &command->permit, 0) != RESULT_OK) {
+        reply->result = RESULT_QUOTA_VISITOR;
+        return;
+    }
+    if (adopt_with(g, peer, &record) != RESULT_OK)
+        return;
+    peer = registry_peer(g, command->peer_id);
+    holder_take(g, peer_lease(g, peer), command->permit.visitor);
+    command_run(g, peer, command, reply);
     reply->has_revived = reply->result == RESULT_OK;
     batch_flush(g);
 }
 
-/* A heartbeat with `may_revive` lists a peer without a lease token again. A deregistration rules
- * out any revival, but only a peer with a ticket counts as found. */
+/* A heartbeat with `may_revive` lists a peer again whose client has no lease token. A
+ * deregistration rules out any revival, but only a peer with a ticket counts as found. */
 void command_run_expired(struct gossip *g, struct command *command, struct gossip_reply *reply)
 {
     struct blob *last = expired_find(g, command->peer_id);
@@ -312,7 +322,7 @@ void command_run_expired(struct gossip *g, struct command *command, struct gossi
     statement_record_of(blob_retain(last), &record);
     if (command->kind == COMMAND_DEREGISTER && reply->result == RESULT_UNKNOWN_PEER)
         expired_deregister(g, command, last, record.peer.uses_ticket ? reply : &hidden);
-    else if (command->may_revive && !record.has_token)
+    else if (command->may_revive && !record_has_client_token(&record))
         expired_revive(g, command, record, reply);
     blob_release(hidden.record);
     blob_release(last);

@@ -92,3 +92,17 @@ enum gossip_result holder_check_quota(const struct gossip *g, const struct peer 
         return RESULT_QUOTA_CLUSTER;
     return RESULT_OK;
 }
+
+enum gossip_result holder_check_visitor(const struct gossip *g, const struct peer *peer,
+                                        const struct permit *permit, size_t others)
+{
+    if (permit->visitor == 0)
+        return RESULT_OK;
+    const struct holder *holder = holder_find(g, permit->visitor);
+    /* A lease of another address counts as new, or two addresses could pass leases to each other
+     * without a limit. */
+    if (holder != NULL && peer != NULL && peer->is_leased && peer_lease(g, peer)->holder == holder)
+        return RESULT_OK;
+    size_t count = others + (holder == NULL ? 0 : holder->count);
+    return count < permit->visitor_leases_max ? RESULT_OK : RESULT_QUOTA_VISITOR;
+}

@@ -35,3 +35,7 @@ bool holder_has_room(const struct gossip *, uint64_t client, size_t held, size_t
  * created together with this one. */
 enum gossip_result holder_check_quota(const struct gossip *, const struct peer *, uint64_t client,
                                       size_t others);
+/* Checks whether a client with a public token may have this peer's lease too. `peer` may be NULL.
+ * `others` is the number of its leases that are being created together with this one. */
+enum gossip_result holder_check_visitor(const struct gossip *, const struct peer *,
+                                        const struct permit *, size_t others);

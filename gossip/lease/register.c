@@ -284,6 +284,19 @@ static void entrant_answer(struct gossip *g, struct entrant *entrant)
         batch_reply(g, *reply, applied_before);
 }
 
+/* Applies a visitor's limit to entrants[index], which needs a new record. Returns false if the
+ * limit refuses it. */
+static bool entrant_check_visitor(const struct gossip *g, struct entrant *entrants, size_t index)
+{
+    const struct gossip_registration *registration = entrants[index].registration;
+    size_t others = 0;
+    for (size_t i = 0; i < index; i++)
+        others += entrants[i].is_new && entrants[i].registration->client == registration->client;
+    entrants[index].reply.result = holder_check_visitor(
+        g, registry_peer(g, registration->peer.peer_id), &registration->permit, others);
+    return entrants[index].reply.result == RESULT_OK;
+}
+
 /* Handles several registrations at once, and signs their records together. They must be for
  * different peers. */
 static void register_some(struct gossip *g, struct gossip_command *const *commands, size_t count)
@@ -299,7 +312,8 @@ static void register_some(struct gossip *g, struct gossip_command *const *comman
         entrant->reply.wall_ms = g->now.wall_ms;
         entrant->reply.result = lease_admit(g, commands[i]);
         if (entrant->reply.result == RESULT_OK)
-            entrant->is_new = entrant_check(g, entrant, new_count);
+            entrant->is_new =
+                entrant_check(g, entrant, new_count) && entrant_check_visitor(g, entrants, i);
         if (entrant->is_new)
             issues[new_count++] = &entrant->issue;
     }

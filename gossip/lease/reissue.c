@@ -271,7 +271,8 @@ static void keep_expiry(struct gossip *g, const struct restored_lease *lease,
     report_superseded(g, lease);
     /* For a day, the other nodes would have told us of a deregistration that we have missed. */
     const struct peer *peer = registry_peer(g, record->peer.peer_id);
-    if (!record->has_token && (int64_t)g->now.mono_ms - expired_ms < (int64_t)EXPIRED_KEEP_MS &&
+    if (!record_has_client_token(record) &&
+        (int64_t)g->now.mono_ms - expired_ms < (int64_t)EXPIRED_KEEP_MS &&
         (peer == NULL || !(peer_is_visible(g, peer) || conflict_is_deregistered(g, peer))))
         expired_keep(g, lease->record);
     if (left_ms <= 0 || !conflict_expiry_of(g, lease->record, &expiry))

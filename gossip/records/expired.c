@@ -39,7 +39,7 @@ void expired_keep(struct gossip *g, const struct blob *blob)
     struct expired_records *all = &g->registry->expired;
     struct record record;
     statement_record_of(blob, &record);
-    bool is_plain = !record.has_token && !record.peer.placement.is_connected &&
+    bool is_plain = !record_has_client_token(&record) && !record.peer.placement.is_connected &&
                     !health_is_node_managed(&record);
     if (!record.peer.uses_ticket && !is_plain)
         return;

@@ -221,6 +221,18 @@ struct record {
     uint32_t tail_count;
 };
 
+/* Begins the hash of a lease token that a node has derived from its client's address. */
+#define DERIVED_TOKEN_MARK       "addr"
+#define DERIVED_TOKEN_MARK_BYTES 4
+
+/* Returns true if the client knows a lease token for the record. Otherwise it may be a client of
+ * the original service, whose heartbeats revive an expired peer. */
+static inline bool record_has_client_token(const struct record *record)
+{
+    return record->has_token && !span_equal(span_of(record->token_hash, DERIVED_TOKEN_MARK_BYTES),
+                                            span_of(DERIVED_TOKEN_MARK, DERIVED_TOKEN_MARK_BYTES));
+}
+
 /* Why a peer's record was deleted. Treat unknown numbers, from newer versions, as
  * DELETE_DEREGISTERED. */
 enum delete_reason {
@@ -294,6 +306,10 @@ struct permit {
     enum write_action action;
     bool is_admin;
     bool overrides_token; /* the client needs no lease token */
+    /* The client's number (holder.h) if it has a public token, or else 0, and the most leases that
+     * such a client may have on this node. Neither is sent to another node. */
+    uint64_t visitor;
+    uint32_t visitor_leases_max;
 };
 
 /* Commands that a client can send to its peer's home node. Any other kind is answered with

@@ -423,7 +423,10 @@ static bool read_command_details(struct cursor cursor, struct command *command)
     uint64_t state = cursor_uint(&cursor), maintenance = cursor_uint(&cursor);
     struct span reason = cursor_text(&cursor);
     uint64_t weight = count > 7 ? cursor_uint(&cursor) : 0;
-    command->permit = (struct permit){scope, (enum write_action)action, is_admin, overrides_token};
+    command->permit = (struct permit){.scope = scope,
+                                      .action = (enum write_action)action,
+                                      .is_admin = is_admin,
+                                      .overrides_token = overrides_token};
     command->change = (struct health_change){
         state == HEALTH_KEPT ? HEALTH_UNHEALTHY : (enum health_state)state,
         (enum maintenance_change)maintenance, state == HEALTH_KEPT, reason, (uint16_t)weight};

@@ -9,6 +9,7 @@
 #include "node/cluster/view/health.h"
 #include "node/connect/routes.h"
 #include "node/http/http_conn.h"
+#include "node/registry/api/visitor.h"
 #include "node/registry/lists/watcher.h"
 #include "node/registry/peers/delayed_removal.h"
 #include "node/registry/peers/lease_ticket.h"
@@ -202,6 +203,18 @@ void connect_drop_peer(struct connect *connect)
     CONNECT_HOOKS_CALL(connect, on_change, CONNECT_PEER_DROPPED);
 }
 
+void connect_token_hash(const struct connect *connect, const char *token,
+                        uint8_t hash[LEASE_TOKEN_HASH_BYTES])
+{
+    struct caller caller = client_conn_caller(&connect->conn);
+
+    if (token[0] == '\0' && caller_is_public(&caller))
+        visitor_token_hash(connect->conn.api, &caller,
+                           span_of(connect->peer_id, connect->peer_id_bytes), hash);
+    else
+        token_hash(span_of_text(token), hash);
+}
+
 void connect_take_peer(struct connect *connect, const struct pending *registration)
 {
     struct api *api = connect->conn.api;
@@ -217,7 +230,7 @@ void connect_take_peer(struct connect *connect, const struct pending *registrati
         .conn_set = api->http.thread + 1,
         .permit = caller_permit(api, &caller, WRITE_AS_OWNER),
     };
-    token_hash(span_of_text(connect->token), connect->heartbeat.token_hash);
+    connect_token_hash(connect, connect->token, connect->heartbeat.token_hash);
     connect->home = api->options.tag;
     connect->ask_home_at_ms = connect->take_at_ms = connect->taken_from = 0;
     connect->renewed_ms = api->http.now_ms;
@@ -436,7 +449,8 @@ void api_v1_connect(struct api *api, const struct api_call *call)
     if (!refused_start_read_query(&start, api, call))
         return;
     if (!client_conn_may_open(api, call)) {
-        refused_start_note(&start, call->exchange, api->http.now_ms);
+        if (!caller_is_public(&call->caller))
+            refused_start_note(&start, call->exchange, api->http.now_ms);
         return;
     }
     struct connect *connect = mem_alloc(sizeof *connect);

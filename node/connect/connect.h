@@ -61,11 +61,12 @@ struct connect_type {
 };
 
 enum {
-    CONNECT_LARGE = 1,      /* may have HTTP_MESSAGE_MAX_BYTES, instead of HTTP_BODY_MAX_BYTES */
-    CONNECT_ANY_SIZE = 2,   /* may be as large as the WebSocket allows */
-    CONNECT_IN_PARTS = 4,   /* the response follows all texts in the client's outbox */
-    CONNECT_LASTING = 8,    /* keeps the client here, so a stopping node ignores it */
-    CONNECT_TO_THE_END = 16 /* handled even when the client must go to another node */
+    CONNECT_LARGE = 1,        /* may have HTTP_MESSAGE_MAX_BYTES, instead of HTTP_BODY_MAX_BYTES */
+    CONNECT_ANY_SIZE = 2,     /* may be as large as the WebSocket allows */
+    CONNECT_IN_PARTS = 4,     /* the response follows all texts in the client's outbox */
+    CONNECT_LASTING = 8,      /* keeps the client here, so a stopping node ignores it */
+    CONNECT_TO_THE_END = 16,  /* handled even when the client must go to another node */
+    CONNECT_FOR_VISITORS = 32 /* open to public tokens, which all other types refuse */
 };
 
 enum connect_change {
@@ -194,6 +195,9 @@ bool connect_hand_over(struct http_stream *);
 /* Assigns a newly registered peer to this connection. If other connections have the same peer, its
  * messages now go to this one. */
 void connect_take_peer(struct connect *, const struct pending *registration);
+/* Hashes the lease token that protects the connection's peer. `token` is the client's, or "". */
+void connect_token_hash(const struct connect *, const char *token,
+                        uint8_t hash[LEASE_TOKEN_HASH_BYTES]);
 /* Forgets the connection's peer without notifying the client. */
 void connect_drop_peer(struct connect *);
 

@@ -94,7 +94,7 @@ static bool is_registering(const struct connect *connect,
 
     if (registration == NULL)
         return false;
-    token_hash(span_of_text(registration->token), own);
+    connect_token_hash(connect, registration->token, own);
     return memcmp(own, token, sizeof own) == 0;
 }
 

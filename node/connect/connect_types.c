@@ -12,6 +12,7 @@
 #include "node/registry/api/api_command.h"
 #include "node/registry/api/confirmation.h"
 #include "node/registry/api/departures.h"
+#include "node/registry/api/visitor.h"
 #include "node/registry/lists/watcher.h"
 #include "node/registry/peers/default_address.h"
 #include "node/registry/peers/health_reports.h"
@@ -31,6 +32,18 @@ static void open_registration(struct http_exchange *exchange, struct span shown,
         token_hash(shown, registration->shown_hash);
 }
 
+/* Refuses the terms that would make a visitor's peer a supervised service or an agent. */
+static bool terms_check(struct connect *connect, struct http_exchange *exchange,
+                        const struct caller *caller)
+{
+    const struct connect_terms *terms = &connect->asked_terms;
+
+    return visitor_check_unused(connect->conn.api, exchange, caller, terms->ends_at_once,
+                                "ends_at_once", "register a supervised service") &&
+           visitor_check_unused(connect->conn.api, exchange, caller, terms->is_agent, "agent",
+                                "register an agent");
+}
+
 static void take_registration(struct connect *connect, struct http_exchange *exchange,
                               const struct json_object *message, struct registration_body *body,
                               struct span shown, bool is_open)
@@ -38,7 +51,8 @@ static void take_registration(struct connect *connect, struct http_exchange *exc
     struct span own = connect->heartbeat.peer_id;
     struct caller caller = client_conn_caller(&connect->conn);
 
-    if (!caller_may_register(connect->conn.api, exchange, &caller, &body->registration))
+    if (!terms_check(connect, exchange, &caller) ||
+        !caller_may_register(connect->conn.api, exchange, &caller, &body->registration))
         return;
     if (own.len > 0 && !span_equal(own, body->peer_id)) {
         api_error(
@@ -135,8 +149,10 @@ static bool answered_register(struct connect *connect, struct http_exchange *exc
                               unsigned status)
 {
     uint64_t renew_ms = connect_renew_ms(&connect->asked_terms);
+    struct caller caller = client_conn_caller(&connect->conn);
 
-    refused_start_note(&connect->start, exchange, connect->conn.api->http.now_ms);
+    if (!caller_is_public(&caller)) /* a visitor must not be able to cause an alert */
+        refused_start_note(&connect->start, exchange, connect->conn.api->http.now_ms);
     if (status != 200)
         return true;
     connect_take_peer(connect, pending_of(exchange));
@@ -259,11 +275,14 @@ static void ask_goodbye(struct connect *connect, struct http_exchange *exchange,
                         const struct json_object *message)
 {
     struct gossip_command command = {.kind = GOSSIP_TELL_HOME, .to_home = connect->heartbeat};
+    struct caller caller = client_conn_caller(&connect->conn);
     uint8_t exit[HEALTH_REASON_MAX_BYTES];
     struct span others_keep;
 
     if (!connect_value(connect, exchange, message, "others_keep", &others_keep) ||
         !health_exit_read(connect->conn.api, exchange, message->text, &command.to_home, exit) ||
+        !visitor_check_unused(connect->conn.api, exchange, &caller,
+                              command.to_home.change.reason.len > 0, "exit", "report a failure") ||
         !wait_read(connect, exchange, message) || !has_peer(connect, exchange))
         return;
     pending_of(exchange)->has_shown_token = true;
@@ -340,11 +359,12 @@ static void ask_unwatch(struct connect *connect, struct http_exchange *exchange,
 /* --- Table of messages --- */
 
 static const struct connect_type types[] = {
-    {"register", ask_register, "registered", answered_register, 0},
-    {"heartbeat", ask_heartbeat, "renewed", answered_heartbeat, CONNECT_TO_THE_END},
-    {"watch", ask_watch, NULL, NULL, 0},
-    {"unwatch", ask_unwatch, "unwatched", NULL, 0},
-    {"goodbye", ask_goodbye, "ended", answered_goodbye, 0},
+    {"register", ask_register, "registered", answered_register, CONNECT_FOR_VISITORS},
+    {"heartbeat", ask_heartbeat, "renewed", answered_heartbeat,
+     CONNECT_TO_THE_END | CONNECT_FOR_VISITORS},
+    {"watch", ask_watch, NULL, NULL, CONNECT_FOR_VISITORS},
+    {"unwatch", ask_unwatch, "unwatched", NULL, CONNECT_FOR_VISITORS},
+    {"goodbye", ask_goodbye, "ended", answered_goodbye, CONNECT_FOR_VISITORS},
     {0},
 };
 
@@ -459,6 +479,22 @@ static void take_optional_id(struct connect *connect, const struct json_object *
         memcpy(connect->asked->id, id.data, id.len);
 }
 
+/* Counts a visitor's message as a request, and refuses it unless its type is open to visitors. */
+static bool visitor_may_send(struct connect *connect, struct http_exchange *exchange,
+                             const struct json_object *message)
+{
+    struct caller caller = client_conn_caller(&connect->conn);
+    struct api *api = connect->conn.api;
+    bool is_closed = !(connect->asked->type->flags & CONNECT_FOR_VISITORS);
+
+    if (!caller_is_public(&caller))
+        return true;
+    return (!is_closed || connect_take_id(connect, exchange, message)) &&
+           visitor_check_rate(api, exchange, &caller, RATE_REQUESTS, message->text.len) &&
+           visitor_check_unused(api, exchange, &caller, is_closed, "type",
+                                "send this type of message");
+}
+
 void connect_hear(struct connect *connect, struct http_exchange *exchange, struct span text)
 {
     struct json_object message;
@@ -467,6 +503,8 @@ void connect_hear(struct connect *connect, struct http_exchange *exchange, struc
         is_for_next_node(connect, exchange, &message))
         return;
     take_optional_id(connect, &message);
+    if (!visitor_may_send(connect, exchange, &message))
+        return;
     const char *fault = why_too_large(connect->asked->type, text);
     if (fault == NULL)
         connect->asked->type->ask(connect, exchange, &message);

@@ -237,6 +237,10 @@ void control_grant(struct access *access, const struct claims *claims, struct bu
         control_refuse(answer, "this node cannot sign tokens because it has no --key-file");
         return;
     }
+    if (!access_suits(access, claims)) {
+        control_refuse(answer, "can: " ACCESS_PUBLIC_REFUSAL);
+        return;
+    }
     writer_begin(&json, answer);
     writer_object_open(&json);
     writer_put_bool(&json, "ok", true);

@@ -323,6 +323,7 @@ static struct api_options api_options_of(const struct http_options *options)
     out.discards_failing = config->discards_failing;
     out.never_revives = !config->revives_expired;
     out.ttl_s = config->ttl_s;
+    out.visitor_limit = config->visitor_limit;
     out.write_wait = config->write_wait;
     out.has_write_wait = config->has_write_wait;
     out.orphan_grace_ms = config->orphan_grace_ms;

@@ -27,7 +27,8 @@ enum http_turn {
 struct http_client {
     uint64_t hash;
     struct addr key;
-    size_t conn_count;
+    size_t conn_count, stream_count;
+    size_t group_count; /* for the application: the groups that its WebSockets have joined */
     struct idle_client idle;
     struct fair_owner work[HTTP_TURNS];
     size_t message_bytes; /* bytes reserved for large incoming messages (http_budget.h) */

@@ -74,6 +74,7 @@ void http_conn_init_inner(struct http_conn *conn, struct http *http, const struc
 void http_conn_count_stream(struct http_conn *conn, bool is_opened)
 {
     conn->http->stream_count += is_opened ? 1 : SIZE_MAX;
+    conn->client->stream_count += is_opened ? 1 : SIZE_MAX;
     http_team_count_stream(conn->address, is_opened);
 }
 
@@ -395,6 +396,21 @@ struct http_client *http_stream_client(const struct http_stream *stream)
 struct http_client *http_exchange_client(const struct http_exchange *exchange)
 {
     return exchange->conn->client;
+}
+
+bool http_exchange_assign_client(struct http_exchange *exchange, const struct addr *from)
+{
+    struct http_conn *conn = exchange->conn;
+
+    if (addr_equal(from, &conn->from))
+        return true;
+    /* These count towards the proxy, which they must find again when they end. */
+    if (conn->first != exchange || conn->large.bytes > 0)
+        return false;
+    http_conn_name(conn, from);
+    http_conn_wake(conn);
+    http_conn_enqueue(conn, TURN_SHORT);
+    return true;
 }
 
 /* --- Answers that take several steps --- */

@@ -22,6 +22,7 @@
 #include "node/http/limits.h"
 #include "node/system/shared_text.h"
 
+struct addr;
 struct http_client;
 struct http_conn;
 struct http_parts;
@@ -115,6 +116,9 @@ void http_put_number(struct http_exchange *, uint64_t);
 
 /* Returns the client that sent the request. */
 struct http_client *http_exchange_client(const struct http_exchange *);
+/* Counts the connection towards the client at this address from now on, instead of its proxy. Call
+ * this only for its last request. Returns false if an earlier one is still in progress. */
+bool http_exchange_assign_client(struct http_exchange *, const struct addr *);
 /* Returns true if the client has closed its side of the connection, even if that is unread. */
 bool http_exchange_is_half_closed(const struct http_exchange *);
 

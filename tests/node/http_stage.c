@@ -156,6 +156,7 @@ struct http_stage *stage_new_bare(size_t threads, size_t thread, struct store *s
         .names = {.host_name = "n1", .own_url = "http://192.0.2.1:4780"},
         .has_pages = true,
         .ttl_s = 300,
+        .visitor_limit = VISITOR_LIMIT_DEFAULT,
         .connections_max = 4096,
         .connections_per_address_max = 1000,
     };

@@ -124,7 +124,9 @@ static enum exit_status run_show(const struct request *request)
     }
     json_object_set(shown, "name", json_object_get(claims, "sub"));
     json_object_set(shown, "cluster", json_object_get(claims, "aud"));
-    json_object_set(shown, "rights", json_object_get(claims, "scope"));
+    json_t *public_scope = json_object_get(claims, "public_scope");
+    json_object_set(shown, "rights",
+                    public_scope != NULL ? public_scope : json_object_get(claims, "scope"));
     json_object_set(shown, "id", json_object_get(claims, "jti"));
     set_time(shown, "made", claims, "iat");
     set_time(shown, "ends", claims, "exp");
@@ -250,6 +252,8 @@ const struct command command_token = {
         "                     send:ARCHETYPE          only to peers with this archetype\n"
         "                     send:ARCHETYPE/ID       and a matching id; send:*/kai is only kai\n"
         "                     admin                   everything, including managing tokens\n"
+        "                     public                  restricts the other permissions, so that a\n"
+        "                                             web page can publish the token\n"
         "  --for TIME       the token's lifetime, such as 30d, 12h or 90m (default: 30d)\n"
         "  --name NAME      the token's owner, shown in the list and in logs\n"
         "\n"
@@ -266,6 +270,7 @@ const struct command command_token = {
         "(`aurora help key`).\n"
         "\n"
         "example: aurora token new --data /var/lib/aurora --can read --can 'register:agent*'\n"
+        "example: aurora token new --can public --can read --can 'register:browser/visitor-*'\n"
         "example: aurora token new --can send:gpu       (an API key for a model's client)",
     .options = "can for name ",
     .words_min = 1,

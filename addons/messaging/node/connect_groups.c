@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "node/registry/api/api_answer.h"
+#include "node/registry/api/visitor.h"
 
 /* The client's membership in one group. */
 struct connect_group {
@@ -26,6 +27,11 @@ struct connect_groups {
 static struct connect_groups *groups_of(const struct connect *connect)
 {
     return connect->addon_states[local_groups_slot];
+}
+
+static size_t *address_group_count(const struct connect *connect)
+{
+    return &http_stream_client(&connect->conn.websocket.stream)->group_count;
 }
 
 static bool member_hears(struct group_member *member, struct shared_text *text)
@@ -65,6 +71,7 @@ static void group_drop(struct connect *connect, struct connect_group *group)
     group_leave(connect->conn.api, &group->member);
     LIST_REMOVE(group, next);
     groups_of(connect)->group_count--;
+    (*address_group_count(connect))--;
     mem_free(group);
 }
 
@@ -98,6 +105,9 @@ static void connect_ask_join(struct connect *connect, struct http_exchange *exch
         api_error(api, exchange, 429, "this connection has joined too many groups");
         return;
     }
+    if (!visitor_check_limit(api, exchange, &caller, *address_group_count(connect),
+                             "group subscriptions"))
+        return;
     struct connect_group *group = mem_alloc(sizeof *group);
     group->connect = connect;
     group->member.hear = member_hears;
@@ -109,6 +119,7 @@ static void connect_ask_join(struct connect *connect, struct http_exchange *exch
     }
     LIST_INSERT_HEAD(&groups_of(connect)->groups, group, next);
     groups_of(connect)->group_count++;
+    (*address_group_count(connect))++;
     connect_unblock(connect);
 }
 
@@ -169,8 +180,8 @@ static void connect_ask_publish(struct connect *connect, struct http_exchange *e
 /* --- Hooks --- */
 
 static const struct connect_type types[] = {
-    {"join", connect_ask_join, "joined", connect_answered_join, 0},
-    {"leave", connect_ask_leave, "left", NULL, 0},
+    {"join", connect_ask_join, "joined", connect_answered_join, CONNECT_FOR_VISITORS},
+    {"leave", connect_ask_leave, "left", NULL, CONNECT_FOR_VISITORS},
     {"publish", connect_ask_publish, "published", NULL, CONNECT_LARGE},
     {0},
 };

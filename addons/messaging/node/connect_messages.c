@@ -8,6 +8,7 @@
 #include "addons/messaging/node/messages/messages.h"
 #include "base/mem.h"
 #include "gossip/core/letter.h"
+#include "node/registry/api/visitor.h"
 
 static const struct span nothing = {NULL, 0};
 
@@ -167,7 +168,9 @@ static void ask_send(struct connect *connect, struct http_exchange *exchange,
         !connect_value(connect, exchange, message, "wait", &wait) ||
         !connect_text(connect, exchange, message, "key", &key, key_room, sizeof key_room) ||
         !connect_value(connect, exchange, message, "data", &data) ||
-        !connect_text(connect, exchange, message, "from", &from, from_room, sizeof from_room))
+        !connect_text(connect, exchange, message, "from", &from, from_room, sizeof from_room) ||
+        !visitor_check_unused(api, exchange, &caller, span_equal(wait, span_of_text("true")),
+                              "wait", "send queued messages"))
         return;
     /* As over HTTP, an anonymous message needs only the right to send. */
     if (!span_equal(from, span_of_text(NOBODY)) &&
@@ -249,9 +252,10 @@ static void ask_reject(struct connect *connect, struct http_exchange *exchange,
 /* --- Hooks --- */
 
 static const struct connect_type types[] = {
-    {"send", ask_send, "sent", NULL, CONNECT_LARGE},
-    {"confirm", ask_confirm, "confirmed", answered_confirm, CONNECT_TO_THE_END},
-    {"reject", ask_reject, "rejected", NULL, CONNECT_TO_THE_END},
+    {"send", ask_send, "sent", NULL, CONNECT_LARGE | CONNECT_FOR_VISITORS},
+    {"confirm", ask_confirm, "confirmed", answered_confirm,
+     CONNECT_TO_THE_END | CONNECT_FOR_VISITORS},
+    {"reject", ask_reject, "rejected", NULL, CONNECT_TO_THE_END | CONNECT_FOR_VISITORS},
     {0},
 };
 

@@ -192,6 +192,10 @@ void api_v1_grant(struct api *api, const struct api_call *call)
         api_error(api, call->exchange, 400, error);
         return;
     }
+    if (!access_suits(api->options.access, &claims)) {
+        api_error(api, call->exchange, 400, "can: " ACCESS_PUBLIC_REFUSAL);
+        return;
+    }
     if (!knows_revocations(api, call))
         return;
     api_json_begin(api, &json);

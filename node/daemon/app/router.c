@@ -17,6 +17,7 @@
 #include "node/registry/api/link_page.h"
 #include "node/registry/api/origin.h"
 #include "node/registry/api/presync_request.h"
+#include "node/registry/api/visitor.h"
 
 /* --- Paths --- */
 
@@ -341,6 +342,9 @@ static bool caller_is_fine(struct api *api, const struct route *route, const str
     if ((route->is & OPEN_ON_HOST) && !access_has_keys(api->options.access) &&
         origin_is_this_machine(call->request, &api->options.names))
         return true;
+    if (!visitor_check_unused(api, call->exchange, &call->caller, !(route->is & FOR_VISITORS),
+                              "access token", "use this route"))
+        return false;
     return right == 0 || caller_may(api, call->exchange, &call->caller, right);
 }
 

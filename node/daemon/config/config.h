@@ -104,6 +104,7 @@ struct node_config {
     struct network trusted[NETWORKS_MAX]; /* proxies whose forwarding headers are trusted */
     size_t trusted_count;
     bool knows_proxies; /* the user has set --trust-proxy, perhaps to "none" */
+    uint32_t visitor_limit;
     uint32_t ttl_s;
     bool revives_expired;
     struct service_list services;

@@ -53,6 +53,15 @@ struct known_keys access_known_keys(struct access *);
 
 /* --- Tokens --- */
 
+#define ACCESS_PUBLIC_REFUSAL                                                                  \
+    "a public token needs `access = all` on every node, because its visitors could otherwise " \
+    "avoid its restrictions by sending no token"
+/* Returns false for a public token, unless every request to this node needs a token. */
+static inline bool access_suits(const struct access *access, const struct claims *claims)
+{
+    return !claims->is_public || access_mode(access) == ACCESS_ALL;
+}
+
 /* Creates a token and adds it to the list. `by` is the token that the client used for this request,
  * and the new token cannot outlive it. NULL means an administrator on this machine. Returns false
  * if there is no signing key, if the token is too long, or if it must be listed but the list is

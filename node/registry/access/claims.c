@@ -101,7 +101,7 @@ void claims_write(const struct claims *claims, struct buffer *out)
         writer_put_string(&json, "nonce", claims->nonce);
     if (claims->renewal != RENEWAL_UNSTATED)
         writer_put_bool(&json, "automatic", claims->renewal == RENEWAL_AUTOMATIC);
-    writer_put_string(&json, "scope", claims->scope);
+    writer_put_string(&json, claims->is_public ? "public_scope" : "scope", claims->scope);
     writer_object_close(&json);
     writer_end(&json);
 }
@@ -144,6 +144,10 @@ bool claims_read(struct span payload, struct claims *claims)
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
         if (!claims_take_text(json_scan_member(payload, texts[i].key), texts[i].text, texts[i].max))
             return false;
+    struct span public_scope = json_scan_member(payload, "public_scope");
+    claims->is_public = public_scope.len > 0;
+    if (claims->is_public && !claims_take_text(public_scope, claims->scope, CLAIMS_SCOPE_MAX_BYTES))
+        return false;
     struct span automatic = json_scan_member(payload, "automatic");
     if (automatic.len > 0)
         claims->renewal =
@@ -172,7 +176,8 @@ const char *claims_wrong_right(const char *scope, size_t *len)
     for (*len = 0; *(word = permit_word_next(word, len)) != '\0';)
         if (!permit_word_is(word, *len, "read") && !permit_word_is(word, *len, "register") &&
             !permit_word_is(word, *len, "send") && !permit_word_is(word, *len, "admin") &&
-            !word_is_pattern(word, *len) && !permit_word_has_pattern(word, *len, send_of))
+            !permit_word_is(word, *len, "public") && !word_is_pattern(word, *len) &&
+            !permit_word_has_pattern(word, *len, send_of))
             return word;
     return NULL;
 }

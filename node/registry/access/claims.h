@@ -17,6 +17,10 @@
  *  send:PATTERN              only to peers with an archetype that matches, and to no group
  *  send:PATTERN/PATTERN      and whose id matches the second pattern
  *  admin                     all of the above, and everything reserved for administrators
+ *  public                    restricts the other rights, so that the token can be published
+ *
+ * A public token has its scope in the claim "public_scope", and no "scope". Nodes that would not
+ * enforce its restrictions (node/registry/api/visitor.h) therefore reject it.
  *
  * /v1/ice returns the registered STUN and TURN servers to all browsers. Registering one therefore
  * requires a right that names its archetype, such as `register:turn`. `register` and `register:*`
@@ -61,6 +65,7 @@ struct claims {
     char nonce[CLAIMS_NONCE_SIZE];
     uint64_t made_s, ends_s; /* creation and expiry time, in seconds since 1970 */
     enum claims_renewal renewal;
+    bool is_public; /* the scope contains `public` */
 
     /* The next two members are set by access_check. They are not part of the token. */
     char signer[HEX_SIZE(SEAL_TAG_BYTES)]; /* name of the key that signed the token, or "" */

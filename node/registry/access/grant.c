@@ -12,6 +12,7 @@
 #include "base/digits.h"
 #include "base/json_scan.h"
 #include "base/text.h"
+#include "gossip/lease/permit.h"
 #include "node/system/log.h"
 #include "node/system/time_text.h"
 
@@ -61,7 +62,7 @@ static bool scope_add(struct claims *claims, struct span value, char error[ERROR
     if (claims_wrong_right(right, &len) != NULL) {
         snprintf(error, ERROR_MAX_BYTES,
                  "can: \"%.100s\" is not a permission; use read, register, register:ARCHETYPE, "
-                 "register:ARCHETYPE/ID, send, send:ARCHETYPE, send:ARCHETYPE/ID or admin",
+                 "register:ARCHETYPE/ID, send, send:ARCHETYPE, send:ARCHETYPE/ID, public or admin",
                  right);
         return false;
     }
@@ -147,6 +148,13 @@ bool grant_read(struct span request, uint64_t now_s, struct claims *claims,
         return grant_refuse(
             error,
             "can: this field is required; specify a list of permissions, such as [\"read\"]");
+    claims->is_public = permit_scope_has(claims->scope, "public");
+    if (claims->is_public && claims_can(claims, "admin"))
+        return grant_refuse(error, "can: a public token cannot have the `admin` permission");
+    if (claims->is_public && !claims_can(claims, "read") && !claims_can(claims, "register") &&
+        !claims_can_send_some(claims))
+        return grant_refuse(error, "can: `public` only restricts other permissions; add one, such "
+                                   "as `read`");
     claims->made_s = now_s;
     claims->ends_s = now_s + for_s;
     claims_new_id(claims->ends_s, claims->id);

@@ -72,8 +72,14 @@ static struct account *account_of(struct limiter *pace, uint64_t who)
 
 unsigned limiter_take(struct limiter *pace, uint64_t who, enum rate_kind kind, uint64_t now_ms)
 {
+    return limiter_take_at_rate(pace, who, kind, pace->limits.per_second[kind], 1, now_ms);
+}
+
+unsigned limiter_take_at_rate(struct limiter *pace, uint64_t who, enum rate_kind kind,
+                              uint64_t per_second, uint64_t count, uint64_t now_ms)
+{
     const uint64_t second_ns = 1000000000, burst_ns = RATE_BURST_S * second_ns;
-    uint64_t now_ns = now_ms * 1000000, per_second = pace->limits.per_second[kind];
+    uint64_t now_ns = now_ms * 1000000;
 
     if (who == 0 || per_second == 0)
         return 0;
@@ -81,7 +87,7 @@ unsigned limiter_take(struct limiter *pace, uint64_t who, enum rate_kind kind, u
     uint64_t paid_ns = atomic_load_explicit(&account->paid_ns, memory_order_relaxed);
     if (paid_ns < now_ns)
         paid_ns = now_ns;
-    paid_ns += second_ns / per_second;
+    paid_ns += count * (second_ns / per_second);
     if (paid_ns - now_ns > burst_ns)
         return (unsigned)((paid_ns - now_ns - burst_ns) / second_ns) + 1;
     atomic_store_explicit(&account->paid_ns, paid_ns, memory_order_relaxed);

@@ -35,3 +35,6 @@ uint64_t limiter_address(const struct limiter *, const struct addr *);
 uint64_t limiter_token(const struct limiter *, struct span id);
 /* Counts a request. Returns 0 if it is allowed, or the number of seconds to wait. */
 unsigned limiter_take(struct limiter *, uint64_t who, enum rate_kind, uint64_t now_ms);
+/* Like limiter_take, but counts `count` requests towards a rate that the caller chooses. */
+unsigned limiter_take_at_rate(struct limiter *, uint64_t who, enum rate_kind, uint64_t per_second,
+                              uint64_t count, uint64_t now_ms);

@@ -81,6 +81,7 @@ struct api_options {
     bool never_revives;       /* --revive-expired off */
     bool has_remote_seed;     /* a seed is a host name, or the address of another machine */
     uint32_t ttl_s;           /* default lease time */
+    uint32_t visitor_limit;   /* --visitor-limit */
     uint32_t write_wait;      /* default for gossip_command.wait */
     bool has_write_wait;      /* the operator has set --write-wait */
     uint32_t orphan_grace_ms; /* how long the peers of a dead node stay listed */

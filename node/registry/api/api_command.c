@@ -10,6 +10,7 @@
 #include "node/registry/api/api_answer.h"
 #include "node/registry/api/confirmation.h"
 #include "node/registry/api/presync_request.h"
+#include "node/registry/api/visitor.h"
 
 #define TEXT_MAX_BYTES 160
 /* After the first sync, this many of the requests waiting for it are answered per step, which takes
@@ -251,6 +252,9 @@ static const struct refusal refusals[RESULTS] = {
          "of 48 MiB, and any remaining capacity is reserved for clients with few peers; shorten "
          "the "
          "metadata, or remove such peers"},
+    [RESULT_QUOTA_VISITOR] =
+        {429, 30,
+         "quota: this address has reached its limit of peers on this node; " VISITOR_LIMIT_ADVICE},
 };
 
 /* These results mean something else for a health report. */

@@ -16,6 +16,7 @@
 #include "node/registry/api/api_answer.h"
 #include "node/registry/api/origin.h"
 #include "node/registry/api/token.h"
+#include "node/registry/api/visitor.h"
 #include "node/system/net.h"
 
 #define PARAMETER "access_token="
@@ -203,6 +204,8 @@ bool caller_identify(struct api *api, struct http_request *request, struct http_
     if (caller->claims == NULL)
         return true;
     token_expiry_note(caller->claims, TOKEN_OF_REQUEST, api_now_s(api));
+    if (caller_is_public(caller))
+        return visitor_admit(api, request, exchange, caller);
     caller->token = limiter_token(api->options.pace, span_of_text(caller->claims->id));
     caller->holder = claims_number(caller->claims);
     return pace_allows(api, exchange, RATE_REQUESTS,
@@ -345,7 +348,9 @@ struct permit caller_permit(const struct api *api, const struct caller *caller,
 
     return (struct permit){.scope = span_of(scope, covers_all ? 0 : strlen(scope) + 1),
                            .action = action,
-                           .is_admin = is_admin};
+                           .is_admin = is_admin,
+                           .visitor = caller_is_public(caller) ? caller->holder : 0,
+                           .visitor_leases_max = api->options.visitor_limit};
 }
 
 bool caller_may_register(struct api *api, struct http_exchange *exchange,
@@ -354,6 +359,7 @@ bool caller_may_register(struct api *api, struct http_exchange *exchange,
     registration->client = caller->holder;
     registration->permit = caller_permit(api, caller, WRITE_AS_OWNER);
     return caller_rate_ok(api, exchange, caller, RATE_REGISTRATIONS) &&
+           visitor_check_registration(api, exchange, caller, registration) &&
            (right_is_free(api, RIGHT_REGISTER) ||
             (caller_may(api, exchange, caller, RIGHT_REGISTER) &&
              caller_may_have(api, exchange, caller, &registration->peer)));
@@ -453,7 +459,8 @@ bool caller_still_reads_as(const struct api *api, const struct reader_credential
 bool caller_may_be(struct api *api, struct http_exchange *exchange, const struct caller *caller,
                    struct span peer_id, struct span lease_token)
 {
-    if (caller_token_id(api, caller)[0] != '\0' && claims_name_peer(caller->claims, peer_id))
+    if (caller_token_id(api, caller)[0] != '\0' && !caller_is_public(caller) &&
+        claims_name_peer(caller->claims, peer_id))
         return caller_may_use_name(api, exchange, caller, peer_id);
     return caller_may_act_as(api, exchange, caller, peer_id, lease_token, false);
 }

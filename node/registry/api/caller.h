@@ -26,7 +26,8 @@ struct api;
 
 struct caller {
     uint64_t address, token; /* keys for the two rate limits, or 0 if there is no limit */
-    /* Key for counting the client's registrations: derived from its token, or else its address. */
+    /* Key for counting the client's registrations: derived from its token, or from its address if
+     * it has no token or a public one. */
     uint64_t holder;
     struct addr from;
     /* Claims of the access token, valid until the next request. NULL if there is no valid token. */
@@ -40,6 +41,12 @@ struct caller {
      * MCP clients would start an OAuth login on either. */
     bool omits_scope_challenge;
 };
+
+/* Returns true if the client has a public token, which makes it a visitor (visitor.h). */
+static inline bool caller_is_public(const struct caller *caller)
+{
+    return caller->claims != NULL && caller->claims->is_public;
+}
 
 /* Error message for a stranger that tries to reach an agent. */
 #define STRANGER_REFUSAL                                                                         \

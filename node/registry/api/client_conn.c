@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "node/http/handshake.h"
+#include "node/registry/api/visitor.h"
 
 /* --- The connection --- */
 
@@ -32,7 +33,8 @@ bool client_conn_may_open(struct api *api, const struct api_call *call)
         return false;
     }
     return caller_may_connect(api, call->exchange, &call->caller) && page_is_fine(api, call) &&
-           api_may_stream(api, call->exchange);
+           api_may_stream(api, call->exchange) &&
+           visitor_admit_stream(api, call->exchange, &call->caller);
 }
 
 static void client_conn_end_with_token(struct hold *hold)

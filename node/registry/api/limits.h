@@ -34,6 +34,17 @@
 #define PAGES_MAX        64 /* maximum number of files built into the program */
 #define API_PREFIXES_MAX 8  /* maximum number of --http-prefix options */
 
+/* --- Visitors, who have a public token (visitor.h) --- */
+
+/* Default of --visitor-limit: enough for a school behind one NAT, and a small part of a node. */
+#define VISITOR_LIMIT_DEFAULT 256
+/* Requests, registrations or messages per second from one address, unless --visitor-limit is
+ * higher. A message counts once for every VISITOR_MESSAGE_UNIT_BYTES. It waits for its recipient
+ * for up to LETTER_WAIT_MS, so one address can then use about a third of LETTERS_MAX and of
+ * LETTERS_MAX_BYTES. */
+#define VISITOR_RATE_PER_S         256
+#define VISITOR_MESSAGE_UNIT_BYTES 4096
+
 /* --- Requests in progress --- */
 
 #define WAITING_MAX 8192 /* maximum number of waiting requests; twice BRIDGE_COMMANDS_MAX */

@@ -10,6 +10,7 @@
 #include "node/cluster/view/peer_json.h"
 #include "node/cluster/view/selection.h"
 #include "node/registry/api/api_answer.h"
+#include "node/registry/api/visitor.h"
 #include "node/registry/lists/routes.h"
 #include "node/registry/lists/serving.h"
 
@@ -584,7 +585,8 @@ void api_v1_watch(struct api *api, const struct api_call *call)
         api_error(api, exchange, 400, api->query.error);
         return;
     }
-    if (!api_may_stream(api, exchange) || !api_may_watch(api, exchange))
+    if (!api_may_stream(api, exchange) || !api_may_watch(api, exchange) ||
+        !visitor_admit_stream(api, exchange, &call->caller))
         return;
     exchange->is_last = true; /* the stream ends when the connection closes */
     if (!exchange->is_head_only) {

@@ -7,6 +7,7 @@
 #include "node/registry/api/api_command.h"
 #include "node/registry/api/confirmation.h"
 #include "node/registry/api/presync_request.h"
+#include "node/registry/api/visitor.h"
 #include "node/registry/peers/audit.h"
 #include "node/registry/peers/checks.h"
 #include "node/registry/peers/lease.h"
@@ -104,6 +105,7 @@ static bool peer_command_read(struct api *api, const struct api_call *call,
     command->has_token = token.len > 0;
     if (command->has_token)
         token_hash(token, command->token_hash);
+    visitor_authorize(api, &call->caller, command);
     return true;
 }
 
@@ -188,7 +190,9 @@ void api_v1_delete(struct api *api, const struct api_call *call)
 
     if (presync_request_wait(api, call, api_v1_delete) || !confirmation_read_query(api, call) ||
         !peer_command_read(api, call, WRITE_REMOVE, &command) ||
-        !health_exit_read(api, call->exchange, call->request->body, &command, exit))
+        !health_exit_read(api, call->exchange, call->request->body, &command, exit) ||
+        !visitor_check_unused(api, call->exchange, &call->caller, command.change.reason.len > 0,
+                              "exit", "report a failure"))
         return;
     command.permit.overrides_token = command.permit.is_admin && !command.has_token;
     if (command.permit.overrides_token)

@@ -7,6 +7,7 @@
 #include "base/fnv.h"
 #include "base/mem.h"
 #include "node/registry/api/api_answer.h"
+#include "node/registry/api/visitor.h"
 #include "node/registry/peers/audit.h"
 #include "node/registry/peers/default_address.h"
 #include "node/registry/peers/registration_body.h"
@@ -67,6 +68,7 @@ void api_register_prepare(struct api *api, struct http_exchange *exchange,
     char text[BODY_WARNING_MAX_BYTES], *all = NULL;
     size_t len = 0, size = (size_t)BODY_WARNINGS * BODY_WARNING_MAX_BYTES;
 
+    visitor_protect(api, caller, &body->registration);
     default_address_choose(api, body);
     maintenance_prepare(exchange, caller, &body->registration);
     for (enum body_warning warning = 0; warning < BODY_WARNINGS; warning++) {

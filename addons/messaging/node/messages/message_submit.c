@@ -25,6 +25,10 @@ static uint64_t client_number_of(const struct api *api, const struct caller *cal
                                                         : api->options.tag;
 }
 
+/* Takes the place of the access token's ID in a visitor's direct message. If the recipient reads a
+ * mailbox, its node returns the message, and this keeps it from being queued. */
+#define VISITOR_ID "visitor"
+
 /* Returns the id of the caller's access token, or else an ADDRESS_ID. */
 static struct span client_id_of(const struct api *api, const struct caller *caller,
                                 char id[CLAIMS_ID_SIZE])
@@ -146,9 +150,14 @@ void message_submit_returned(struct api *api, struct message_sender *sender,
 {
     struct message_request request = {.from = letter_from(letter), .to = letter_to(letter)};
     struct message_head head;
+    bool is_read = message_head_read(letter_text(letter), &head, &request.data);
 
-    if (message_head_read(letter_text(letter), &head, &request.data) && head.is_direct &&
-        head.token_id.len < CLAIMS_ID_SIZE && messages_of(api)->has_begun)
+    if (is_read && span_equal(head.token_id, span_of_text(VISITOR_ID)))
+        (void)sender_refuse(api, sender, 503,
+                            "the message was not delivered, because the peer is not connected, and "
+                            "a public token cannot send queued messages");
+    else if (is_read && head.is_direct && head.token_id.len < CLAIMS_ID_SIZE &&
+             messages_of(api)->has_begun)
         (void)message_accept(api, sender, &request, head.token_id, NULL, true);
     else
         (void)sender_refuse(api, sender, 503, "the recipient's node did not accept the message");
@@ -178,6 +187,21 @@ void message_respond_sent(struct api *api, struct http_exchange *exchange, struc
     api_answer_scratch(api, exchange, (struct api_answer){.status = 200, .is_about_peers = true});
 }
 
+/* Checks the permission for a direct message. No pattern of archetypes matches an absent peer, but
+ * a 403 would only hide its absence, which a caller with `read` may know. */
+static bool recipient_check(struct api *api, struct http_exchange *exchange,
+                            const struct caller *caller, struct span to)
+{
+    if (view_peer_find(&api->view, to) != NULL || !caller_can_read(api, caller) ||
+        caller_can_send_to_all(api, caller) || caller->claims == NULL ||
+        claims_can_send_to_absent(caller->claims, to))
+        return caller_may_send_to(api, exchange, caller, to);
+    if (api_is_complete(api, exchange))
+        api_error_about(api, exchange, (struct api_answer){.status = 404, .is_about_peers = true},
+                        "unknown peer", to);
+    return false;
+}
+
 void message_send_now(struct api *api, struct http_exchange *exchange, const struct caller *caller,
                       struct span from, struct span to, struct span data)
 {
@@ -186,13 +210,14 @@ void message_send_now(struct api *api, struct http_exchange *exchange, const str
     char id_room[CLAIMS_ID_SIZE];
     struct letter *text = NULL;
 
-    if (!caller_may_send_to(api, exchange, caller, to))
+    if (!recipient_check(api, exchange, caller, to))
         return;
     if (messages_are_off_for(api, to)) {
         api_error(api, exchange, 404, MESSAGES_OFF_AT_HOME);
         return;
     }
-    head.token_id = client_id_of(api, caller, id_room);
+    head.token_id =
+        caller_is_public(caller) ? span_of_text(VISITOR_ID) : client_id_of(api, caller, id_room);
     if (caller->is_stranger
             ? view_peer_find(&api->view, to) == NULL || home_reads(api, to, MESSAGE_HEAD_VERSION)
             : home_reads(api, to, MESSAGE_DIRECT_VERSION))

@@ -1,0 +1,221 @@
+// SPDX-License-Identifier: Apache-2.0
+/* visitor.c - the restrictions of a public token */
+#include "node/registry/api/visitor.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "crypto/key.h"
+#include "gossip/health/placement.h"
+#include "node/registry/api/api_answer.h"
+#include "node/system/net.h"
+
+#define ERROR_TEXT_BYTES 320
+
+/* --- Addresses --- */
+
+/* A request with forwarding headers that the node does not trust may come from the operator's
+ * proxy, which would make all visitors one client. It may also come from the proxy of a visitor's
+ * employer, but that has a public address, and is then the client. */
+static bool address_is_hidden(const struct api *api, const struct http_request *request)
+{
+    return http_request_client(request) == NULL &&
+           (!api->options.knows_proxies || net_is_loopback(&request->from) ||
+            placement_is_private(&request->from));
+}
+
+bool visitor_check_rate(struct api *api, struct http_exchange *exchange,
+                        const struct caller *caller, enum rate_kind kind, size_t bytes)
+{
+    uint32_t limit = api->options.visitor_limit;
+
+    if (!caller_is_public(caller))
+        return true;
+    uint64_t account =
+        limiter_token(api->options.pace, span_of(&caller->holder, sizeof caller->holder));
+    unsigned wait_s = limiter_take_at_rate(
+        api->options.pace, account, kind, limit > VISITOR_RATE_PER_S ? limit : VISITOR_RATE_PER_S,
+        1 + bytes / VISITOR_MESSAGE_UNIT_BYTES, api->http.now_ms);
+    if (wait_s == 0)
+        return true;
+    api_count(api, paced);
+    /* Pausing a proxy's shared connection would delay other visitors. */
+    if (exchange->is_asked_by_stream)
+        http_conn_pause(exchange->conn);
+    api_error_about(api, exchange, (struct api_answer){.status = 429, .retry_after_s = wait_s},
+                    "rate limit exceeded: too many requests or messages from this "
+                    "address; " VISITOR_LIMIT_ADVICE,
+                    span_of("", 0));
+    return false;
+}
+
+bool visitor_admit(struct api *api, const struct http_request *request,
+                   struct http_exchange *exchange, const struct caller *caller)
+{
+    const char *refusal = NULL;
+
+    if (!caller_is_public(caller))
+        return true;
+    if (!access_suits(api->options.access, caller->claims))
+        refusal = "access token: " ACCESS_PUBLIC_REFUSAL;
+    else if (address_is_hidden(api, request))
+        refusal = "access token: a public token needs the visitor's address, but this request came "
+                  "through a proxy that did not report it reliably; list the proxy in "
+                  "--trust-proxy, and make it send only one forwarding header";
+    if (refusal != NULL)
+        api_error(api, exchange, 403, refusal);
+    return refusal == NULL && visitor_check_rate(api, exchange, caller, RATE_REQUESTS, 0);
+}
+
+bool visitor_check_limit(struct api *api, struct http_exchange *exchange,
+                         const struct caller *caller, size_t count, const char *things)
+{
+    char text[ERROR_TEXT_BYTES];
+
+    if (!caller_is_public(caller) || count < api->options.visitor_limit)
+        return true;
+    (void)snprintf(text, sizeof text,
+                   "quota: this address has reached its limit of %" PRIu32 " %s on this node; %s",
+                   api->options.visitor_limit, things, VISITOR_LIMIT_ADVICE);
+    api_error_about(api, exchange, (struct api_answer){.status = 429, .retry_after_s = 30}, text,
+                    span_of("", 0));
+    return false;
+}
+
+bool visitor_admit_stream(struct api *api, struct http_exchange *exchange,
+                          const struct caller *caller)
+{
+    if (!caller_is_public(caller))
+        return true;
+    exchange->is_last = true; /* a proxy must not reuse a connection that counts for one visitor */
+    if (http_exchange_assign_client(exchange, &caller->from))
+        return visitor_check_limit(api, exchange, caller,
+                                   http_exchange_client(exchange)->stream_count, "streams");
+    api_error(api, exchange, 400,
+              "a public token cannot open a stream behind a pipelined request; use a new "
+              "connection");
+    return false;
+}
+
+/* --- Registrations --- */
+
+bool visitor_check_unused(struct api *api, struct http_exchange *exchange,
+                          const struct caller *caller, bool is_used, const char *field,
+                          const char *action)
+{
+    char text[ERROR_TEXT_BYTES];
+
+    if (!is_used || !caller_is_public(caller))
+        return true;
+    (void)snprintf(text, sizeof text, "%s: a public token cannot %s", field, action);
+    api_error(api, exchange, 403, text);
+    return false;
+}
+
+bool visitor_check_registration(struct api *api, struct http_exchange *exchange,
+                                const struct caller *caller,
+                                const struct gossip_registration *registration)
+{
+    const struct peer_description *peer = &registration->peer;
+    char long_ttl[64];
+    struct health health;
+
+    if (!caller_is_public(caller))
+        return true;
+    (void)health_of_seen(registration->seen, 0, &health);
+    (void)snprintf(long_ttl, sizeof long_ttl, "exceed the node's --ttl of %" PRIu32 " seconds",
+                   api->options.ttl_s);
+    static_assert(PEER_METADATA_SMALL_BYTES == 512, "as the error says");
+    const struct {
+        bool is_used;
+        const char *field, *action;
+    } rules[] = {
+        {health.at.family != ADDR_NONE, "check", "register a health check"},
+        {registration->seen.len > 0, "health_report", "report health or maintenance"},
+        {peer->is_permanent, "permanent", "register a permanent peer"},
+        {peer->weight > 1, "weight", "set a weight"},
+        {peer->ttl_s > api->options.ttl_s, "ttl_seconds", long_ttl},
+        {peer->metadata.len > PEER_METADATA_SMALL_BYTES, "metadata",
+         "register more than 512 bytes of metadata"},
+    };
+    for (size_t i = 0; i < sizeof rules / sizeof *rules; i++)
+        if (!visitor_check_unused(api, exchange, caller, rules[i].is_used, rules[i].field,
+                                  rules[i].action))
+            return false;
+    return true;
+}
+
+/* --- Derived lease tokens --- */
+
+/* Records and commands contain only a token's hash, so the token itself is never needed. No client
+ * can send a token that has this hash. Returns false if there is no cluster key at this index. */
+static bool derive_hash(struct api *api, size_t key, const struct caller *caller,
+                        struct span peer_id, uint8_t hash[LEASE_TOKEN_HASH_BYTES])
+{
+    struct addr client = net_client_of(&caller->from);
+    uint8_t secret[HIDDEN_KEY_BYTES] = {0};
+    struct hash_state state;
+    struct hash whole;
+
+    bool has_key = access_hidden_key(api->options.access, key, secret);
+    hash_begin(&state, "visitor-lease");
+    hash_update(&state, secret, sizeof secret);
+    hash_update(&state, &(uint8_t){client.family == ADDR_IPV6}, 1);
+    hash_update(&state, client.ip, sizeof client.ip);
+    hash_update(&state, peer_id.data, peer_id.len);
+    hash_end(&state, &whole);
+    key_wipe(secret, sizeof secret);
+    memcpy(hash, whole.bytes, LEASE_TOKEN_HASH_BYTES);
+    for (size_t i = 0; i < DERIVED_TOKEN_MARK_BYTES; i++)
+        hash[i] = (uint8_t)DERIVED_TOKEN_MARK[i];
+    return has_key;
+}
+
+void visitor_token_hash(struct api *api, const struct caller *caller, struct span peer_id,
+                        uint8_t hash[LEASE_TOKEN_HASH_BYTES])
+{
+    (void)derive_hash(api, 0, caller, peer_id, hash);
+}
+
+/* Sets the hash that the visitor presents for a peer, and *has_hash. A listed peer with a derived
+ * token is like an unprotected one for its own address, which may send any token or none. During a
+ * key rotation, its token may come from any key. A peer that this node does not list yet most
+ * likely has the token of the first key. */
+static void present_hash(struct api *api, const struct caller *caller, struct span peer_id,
+                         bool *has_hash, uint8_t hash[LEASE_TOKEN_HASH_BYTES])
+{
+    const struct view_peer *peer = view_peer_find(&api->view, peer_id);
+    uint8_t derived[LEASE_TOKEN_HASH_BYTES];
+    struct record record;
+
+    if (!*has_hash)
+        visitor_token_hash(api, caller, peer_id, hash);
+    *has_hash = true;
+    if (peer == NULL)
+        return;
+    statement_record_of(peer->record, &record);
+    for (size_t key = 0; derive_hash(api, key, caller, peer_id, derived); key++)
+        if (key_equal(derived, record.token_hash, sizeof derived))
+            memcpy(hash, derived, sizeof derived);
+}
+
+void visitor_protect(struct api *api, const struct caller *caller,
+                     struct gossip_registration *registration)
+{
+    struct span peer_id = registration->peer.peer_id;
+
+    if (!caller_is_public(caller))
+        return;
+    present_hash(api, caller, peer_id, &registration->has_shown, registration->shown_hash);
+    if (!registration->has_token)
+        visitor_token_hash(api, caller, peer_id, registration->token_hash);
+    registration->has_token = true;
+}
+
+void visitor_authorize(struct api *api, const struct caller *caller, struct command *command)
+{
+    if (caller_is_public(caller))
+        present_hash(api, caller, command->peer_id, &command->has_token, command->token_hash);
+}

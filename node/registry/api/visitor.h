@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+/* visitor.h - the restrictions of a public token
+ *
+ * Anybody can copy a token from a web page, so a token with the permission `public` does not
+ * identify its client, who is called a visitor. These rules keep visitors apart:
+ *
+ *  1. The client is its address, for rate limits, quotas and TURN. Each address can have
+ *     --visitor-limit peers (gossip/lease/holder.h), streams and group subscriptions on a node.
+ *  2. Every lease is protected. If the visitor has no lease token, the node derives one from a
+ *     cluster key, the visitor's address and the peer's ID.
+ *  3. Registrations are small and short, and have nothing that concerns a service's health.
+ *  4. Only the routes with FOR_VISITORS and the WebSocket messages with CONNECT_FOR_VISITORS are
+ *     open, so anything new is closed.
+ *
+ * Unless stated otherwise, the functions here accept any other caller without an effect. Those that
+ * take an exchange return false after they have responded with an error. */
+#pragma once
+
+#include "node/registry/api/caller.h"
+
+/* Checks that this node can enforce the rules for this request, and counts the request. */
+bool visitor_admit(struct api *, const struct http_request *, struct http_exchange *,
+                   const struct caller *);
+/* Counts an action of `bytes` towards the rate that limits visitors whatever --client-* allows. */
+bool visitor_check_rate(struct api *, struct http_exchange *, const struct caller *, enum rate_kind,
+                        size_t bytes);
+/* If `is_used`, refuses `field` because a public token cannot do `action`, such as "set a weight".
+ */
+bool visitor_check_unused(struct api *, struct http_exchange *, const struct caller *, bool is_used,
+                          const char *field, const char *action);
+/* Applies rule 3. */
+bool visitor_check_registration(struct api *, struct http_exchange *, const struct caller *,
+                                const struct gossip_registration *);
+
+/* Applies rule 2 to a registration that already has the client's own lease token, if any. */
+void visitor_protect(struct api *, const struct caller *, struct gossip_registration *);
+/* Adds the derived lease token to a command, if that token protects the command's peer. */
+void visitor_authorize(struct api *, const struct caller *, struct command *);
+/* Computes the hash of the lease token that a new registration of this visitor gets. */
+void visitor_token_hash(struct api *, const struct caller *, struct span peer_id,
+                        uint8_t hash[LEASE_TOKEN_HASH_BYTES]);
+
+/* Call this just before the request becomes a stream. Counts the connection towards the visitor's
+ * address instead of its proxy's, and checks that the address may have another stream. */
+bool visitor_admit_stream(struct api *, struct http_exchange *, const struct caller *);
+/* Checks that the visitor's address may have another of `things`, of which it has `count`. */
+bool visitor_check_limit(struct api *, struct http_exchange *, const struct caller *, size_t count,
+                         const char *things);
+
+#define VISITOR_LIMIT_ADVICE                                                                    \
+    "raise --visitor-limit if many visitors share an address, or set --trust-proxy if a proxy " \
+    "hides their addresses"
