@@ -1140,7 +1140,7 @@ paths:
                   items: {type: string}
                   description: >-
                     The permissions to grant, such as read, register, register:ARCHETYPE, register:ARCHETYPE/ID,
-                    send or admin
+                    send, public or admin
                 for_seconds: {type: integer, minimum: 1, maximum: 34560000, default: 2592000}
                 name: {type: string, maxLength: 64}
       responses:

@@ -484,7 +484,7 @@ const struct option options[] = {
      "The maximum number of peers, of streams and of group subscriptions that one address can have "
      "on this node with a public token. Raise it if many visitors share an address, as in a mobile "
      "network.",
-     .is_for_all = true, NUMBER(visitor_limit, 1, 1000000, 256)},
+     NUMBER(visitor_limit, 1, 1000000, 256)},
     {NULL, "trust-proxy", "NETWORK",
      "Trust reverse proxies in this network, such as 10.0.0.0/8, to report the client's address in "
      "X-Forwarded-For, Forwarded, X-Real-IP or the PROXY protocol. Repeat the option for more "

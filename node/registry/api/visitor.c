@@ -132,9 +132,8 @@ bool visitor_check_registration(struct api *api, struct http_exchange *exchange,
         bool is_used;
         const char *field, *action;
     } rules[] = {
-        {health.at.family != ADDR_NONE, "check", "register a health check"},
+        {health.at.family != ADDR_NONE, "check", "register a health check or a permanent peer"},
         {registration->seen.len > 0, "health_report", "report health or maintenance"},
-        {peer->is_permanent, "permanent", "register a permanent peer"},
         {peer->weight > 1, "weight", "set a weight"},
         {peer->ttl_s > api->options.ttl_s, "ttl_seconds", long_ttl},
         {peer->metadata.len > PEER_METADATA_SMALL_BYTES, "metadata",

@@ -15,6 +15,8 @@
  * the token's id. It begins like the id of a token that expired in 1970, so that all nodes that
  * read batches count it towards a share. */
 #define ADDRESS_ID "00000000"
+/* Takes the place of the token's id in a visitor's message, which must never enter a mailbox. */
+#define VISITOR_ID "visitor"
 
 #define MESSAGE_KEY_REFUSAL "Idempotency-Key: must be 1 to 128 bytes long"
 

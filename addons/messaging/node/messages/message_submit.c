@@ -25,11 +25,7 @@ static uint64_t client_number_of(const struct api *api, const struct caller *cal
                                                         : api->options.tag;
 }
 
-/* Takes the place of the access token's ID in a visitor's direct message. If the recipient reads a
- * mailbox, its node returns the message, and this keeps it from being queued. */
-#define VISITOR_ID "visitor"
-
-/* Returns the id of the caller's access token, or else an ADDRESS_ID. */
+/* Returns the id of the caller's access token, VISITOR_ID, or else an ADDRESS_ID. */
 static struct span client_id_of(const struct api *api, const struct caller *caller,
                                 char id[CLAIMS_ID_SIZE])
 {
@@ -37,6 +33,8 @@ static struct span client_id_of(const struct api *api, const struct caller *call
     const size_t start = sizeof ADDRESS_ID - 1;
     struct hash hash;
 
+    if (caller_is_public(caller))
+        return span_of_text(VISITOR_ID);
     if (token_id[0] != '\0' || caller->holder == 0)
         return span_of_text(token_id);
     uint64_t number = client_number_of(api, caller);
@@ -152,6 +150,7 @@ void message_submit_returned(struct api *api, struct message_sender *sender,
     struct message_head head;
     bool is_read = message_head_read(letter_text(letter), &head, &request.data);
 
+    /* Only an older node returns a visitor's message. */
     if (is_read && span_equal(head.token_id, span_of_text(VISITOR_ID)))
         (void)sender_refuse(api, sender, 503,
                             "the message was not delivered, because the peer is not connected, and "
@@ -216,8 +215,7 @@ void message_send_now(struct api *api, struct http_exchange *exchange, const str
         api_error(api, exchange, 404, MESSAGES_OFF_AT_HOME);
         return;
     }
-    head.token_id =
-        caller_is_public(caller) ? span_of_text(VISITOR_ID) : client_id_of(api, caller, id_room);
+    head.token_id = client_id_of(api, caller, id_room);
     if (caller->is_stranger
             ? view_peer_find(&api->view, to) == NULL || home_reads(api, to, MESSAGE_HEAD_VERSION)
             : home_reads(api, to, MESSAGE_DIRECT_VERSION))

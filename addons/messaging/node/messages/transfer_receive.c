@@ -172,6 +172,15 @@ static bool intake_return(struct api *api, const struct receiver *receiver,
     return true;
 }
 
+static bool is_from_visitor(const struct letter *letter)
+{
+    struct message_head head;
+    struct span data;
+
+    return message_head_read(letter_text(letter), &head, &data) &&
+           span_equal(head.token_id, span_of_text(VISITOR_ID));
+}
+
 void messages_on_letter(struct api *api, const struct gossip_event *event)
 {
     struct messages *messages = messages_of(api);
@@ -180,7 +189,8 @@ void messages_on_letter(struct api *api, const struct gossip_event *event)
     if (!messages->has_begun || intake_discard(api, event))
         return;
     struct receiver *receiver = receiver_find(&messages->store, letter_to(event->letter.letter));
-    if (receiver == NULL || receiver->mailbox == NULL || intake_return(api, receiver, event))
+    if (receiver == NULL || receiver->mailbox == NULL || is_from_visitor(event->letter.letter) ||
+        intake_return(api, receiver, event))
         return;
     bool is_complete = intake_add_all(api, receiver, &intake, event->letter.letter);
     if (is_complete && intake.save_number == 0) {
