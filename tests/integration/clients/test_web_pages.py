@@ -163,7 +163,7 @@ def test_leaving_affects_each_kind_of_peer_like_closing_the_page(tab, cluster):
             window.closed_ = await start('closed');
             addEventListener('pagehide', () => closed_.close());
             const late = await start('shared', { protect: false });
-            late.on('state', ({ state }) => state === 'lost' && late.close());
+            addEventListener('pageshow', () => { window.closing = late.close(); }, { once: true });
             await (await start('deregistered')).deregister();
         """) is None
         tab.leave("addEventListener('pagehide', () => create('opening').startHeartbeat())")
@@ -171,16 +171,24 @@ def test_leaving_affects_each_kind_of_peer_like_closing_the_page(tab, cluster):
         tab.back()
         wait_listed(node, "staying", "shared", "opening")
         tab.wait_for("staying.socket !== null && shared.socket !== null")
+        assert tab.run("await closing") is None
         events = node.get("/v1/why/shared").json()["events"]
         assert "left" not in [event.get("reason") for event in events]
         assert other_holder.state == "registered"
 
         # This client's WebSocket is still connecting when the page enters the cache.
-        script = "window.beforeLibrary = () => create('connecting').startHeartbeat()"
-        assert tab.run(f"{script}; return follow()") == "away"
+        node.freeze()
+        assert tab.run("""
+            const client = create('connecting');
+            window.firstEvent = new Promise((done) => client.on('*', (_, name) => done(name)));
+            window.beforeLibrary = () => client.startHeartbeat();
+            return follow();
+        """) == "away"
+        node.thaw()
         wait_listed(node, "staying", "shared")
         tab.back()
         wait_listed(node, "staying", "shared", "opening", "connecting")
+        assert tab.run("return firstEvent") == "registered"
 
 
 def test_connect_reports_why_it_has_failed(tab):
