@@ -140,16 +140,21 @@ class Keeper(Changing):
     # --- Background task: connecting and heartbeats ---
 
     async def _run(self, every_s: Callable[[], float]) -> None:
+        was_refused = False
         while self._task is asyncio.current_task():  # stop() clears self._task
             self._is_due = False
             try:
                 if self.connection is not None or not await self._connect():
                     await self._life.beat()
                     self._backoff.worked()
-                delay = every_s()
+                    if was_refused and self.connection is None:
+                        # The nodes accept the peer now, so they may also do so over a WebSocket.
+                        self._without_until, self._is_due = 0.0, True
+                was_refused, delay = False, every_s()
             except Exception as error:  # a malformed response can raise anything
                 fault = explained(error, self._nodes.urls[0])
                 self._life.failed(fault)
+                was_refused = not fault.may_succeed_elsewhere
                 if fault.may_succeed_elsewhere:
                     # The node is down, which may be why it offered no WebSocket. So allow the next
                     # attempt to open one, instead of staying with plain HTTP.
