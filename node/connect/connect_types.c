@@ -201,7 +201,8 @@ static const char *loss_reason(const struct connect *connect, struct span peer_i
     const struct departure *departure = departures_find(api->departures, peer_id);
     struct caller caller = client_conn_caller(&connect->conn);
 
-    if (connect->lost != RESULT_UNKNOWN_PEER || departure == NULL || !caller_can_read(api, &caller))
+    if (connect->lost != RESULT_UNKNOWN_PEER || departure == NULL ||
+        !(caller_can_read(api, &caller) || caller_is_public(&caller)))
         return NULL;
     for (size_t i = 0; i < api->view.member_count; i++)
         if (view_member_is_old(api->view.members[i]))

@@ -3,6 +3,8 @@
 
 from __future__ import annotations
 
+import base64
+import json
 import os
 import re
 
@@ -42,6 +44,14 @@ class AccessToken:
                 log.warning("cannot read an access token from %s: %s", self.path, error)
             self._has_failed = True
         return self.used
+
+    def is_public(self) -> bool:
+        """Returns True for a token of `aurora token new --can public`."""
+        try:
+            payload = (self.get() or "").split(".")[1]
+            return "public_scope" in json.loads(base64.urlsafe_b64decode(payload + "=="))
+        except (IndexError, TypeError, ValueError):  # the nodes report a malformed token
+            return False
 
     def replace(self, token: str | None, error: AuroraRefused) -> bool:
         """Call this after an error. Returns True if `token` caused it, and there is another."""

@@ -117,7 +117,7 @@ class AuroraP2PClient(Asker, Messenger, Linker):
         deregister_on_stop: makes stop() deregister the peer. Leaving a `with` block always does so.
         protect: prevents others from changing or removing the peer, and from receiving its
             messages. True allows only this user's programs on this machine. A string allows only
-            programs that pass the same string.
+            programs that pass the same string. With a public access token, False acts like True.
         api_key: the access token, for nodes that require one. Default: AURORA_API_KEY.
         check: a health check that the node runs: {"path": "/health"} for HTTP, or {} for TCP.
             docs/reference/health.md describes its other fields.

@@ -235,7 +235,7 @@ class Life:
     async def with_token(self, ask: Callable[[str | None], Awaitable[Message]]) -> Message:
         """Sends a request with the lease's token, and returns the answer. Clients up to 1.2.0 used
         the secret itself as token, so a refused request is repeated with that."""
-        token = await self._registration.lease_token()
+        token = await self._registration.lease_token(self._nodes.token.is_public())
         try:
             return await ask(token)
         except AuroraRefused as error:

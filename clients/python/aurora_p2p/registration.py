@@ -92,9 +92,13 @@ class Registration:
             return self.address
         return await asyncio.wrap_future(aside(lambda: self.local_ip))
 
-    async def lease_token(self) -> str | None:
+    async def lease_token(self, is_visitor: bool) -> str | None:
         """Returns the lease token, or None. The first call may take a while, because the key
-        derivation is slow on purpose."""
+        derivation is slow on purpose. A visitor, whose access token is public, always gets one:
+        the node would otherwise tie the lease to its address, which may change or be shared."""
+        if is_visitor and self.token is None and self.secret is None:
+            fixed_id = None if self.peer_id == self.random_id else self.peer_id
+            self.token = arguments.token_of(True, fixed_id, self.identity)
         if self.secret is not None and self._token_of != self.peer_id:
             peer_id = self.peer_id
             token = await asyncio.wrap_future(
