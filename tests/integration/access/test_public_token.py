@@ -30,7 +30,10 @@ OPEN_ROUTES = {
     "GET /v1/ice",
     "GET /v1/connect",
 }
-OPEN_MESSAGES = set("register heartbeat goodbye watch unwatch send confirm reject join leave".split())
+OPEN_MESSAGES = {
+    *("register", "heartbeat", "goodbye", "watch", "unwatch"),
+    *("send", "confirm", "reject", "join", "leave"),
+}
 SIGNALLING = {"GET /peerjs", "GET /y-webrtc", "GET /tracker"}
 UPGRADE = {
     "Connection": "Upgrade",
@@ -77,7 +80,7 @@ async def try_messages(visitor, victims):
                 await connection.socket.send(json.dumps({"type": kind, **members}))
                 await connection.socket.send('{"type":"end of the probe"}')
                 responses = []
-                while "the valid types" not in (last := await connection.receive()).get("error", ""):
+                while "valid types" not in (last := await connection.receive()).get("error", ""):
                     responses.append(last)
                 if not any(is_closed(r.get("status"), r.get("error")) for r in responses):
                     reached.add(kind)
@@ -289,7 +292,8 @@ def test_each_address_has_its_own_rate_limits_and_turn_user(cluster):
 
 async def test_large_messages_use_up_only_the_rate_of_their_own_address(cluster):
     async with Site(cluster) as site:
-        ann, eve = await site.visitor(ANN).page("visitor-a"), await site.visitor(EVE).page("visitor-e")
+        ann = await site.visitor(ANN).page("visitor-a")
+        eve = await site.visitor(EVE).page("visitor-e")
         for _ in range(50):
             response = await eve.request("send", to="visitor-e", data="x" * 1_000_000)
             eve.messages.clear()
