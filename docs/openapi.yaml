@@ -412,6 +412,7 @@ paths:
                   - {$ref: "#/components/schemas/WatchHome"}
                   - {$ref: "#/components/schemas/WatchDropped"}
         "400": {$ref: "#/components/responses/Malformed"}
+        "403": {$ref: "#/components/responses/Forbidden"}
         "503": {$ref: "#/components/responses/NotNow"}
   /v1/ice:
     get:
@@ -2090,9 +2091,12 @@ components:
     WatchDropped:
       type: object
       description: The data of a `dropped` event, which ends the stream
-      required: [reason, behind]
-      properties: {reason: {type: string, enum: [too-slow]}, behind: {type: integer, description:
-          "The number of changes that the client had not read"}}
+      required: [reason]
+      properties:
+        reason: {type: string, enum: [too-slow, too-large], description:
+            "`too-large` occurs only with a public token, if more than 1,000 peers match"}
+        behind: {type: integer, description: "With `too-slow`, the number of changes that the client had not read"}
+        error: {type: string, description: "With `too-large`, a description of the limit"}
     Error:
       type: object
       required: [error]

@@ -42,8 +42,11 @@ function chooserOf(listed, areServing) {
 async function listOf(nodes, filter) {
   const list = await nodes.ask({
     path: `/discover${queryOf(filter)}`,
-    onTruncated: (body) => console.warn(
-      `aurora: discover: only the first ${body.peers?.length} peers are listed; add a filter`),
+    onTruncated: (body) => {
+      body.isTruncated = true;
+      console.warn(`aurora: discover: only the first ${body.peers?.length} peers are listed; ` +
+        'add a filter, or use the option sample');
+    },
   });
   if (Array.isArray(list.peers)) return list;
   throw faultOf(nodes.current, 'nonsense', 'the response has no list of peers');
@@ -65,11 +68,12 @@ async function sampleOf(nodes, filter, sample) {
 }
 
 /* Returns the peers that should get traffic. If the first node's list is incomplete, returns
- * another node's complete one instead, and tries that node first from then on. */
+ * another node's complete one instead, and tries that node first from then on. A
+ * truncated list would be truncated at the other nodes too. */
 async function bestListOf(nodes, serving) {
   const filter = { limit: LIMIT_MAX, ...serving, withHealth: true };
   const list = await listOf(nodes, filter), began = Date.now();
-  if (list.complete !== false || began < nodes.nextSearchAt) return list;
+  if (list.complete !== false || list.isTruncated || began < nodes.nextSearchAt) return list;
   const what = { ...nodes.options, path: `/discover${queryOf(filter)}`, timeoutMs: SEARCH_MS };
   const found = await Promise.any(nodes.order().slice(1).map(async (url) => {
     const other = await request(url, what);

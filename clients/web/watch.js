@@ -199,6 +199,8 @@ export class PeerWatch extends Emitter {
     else if (name === 'up' || name === 'update') this.#put(peerOf(data.peer));
     else if (name === 'down') this.#take(peerOf(data).peer_id, data);
     else if (name === 'home') this.#home(data);
+    else if (name === 'dropped' && data.reason === 'too-large') /* reconnecting would not help */
+      throw faultOf(endpoint, 'forbidden', String(data.error), { status: 403 });
     else if (name === 'dropped') this.#tell('dropped', data);
     else if (name === 'complete' || name === 'incomplete') { /* only with the filter `serving` */
       this.isComplete = name === 'complete';

@@ -10,6 +10,7 @@
 #include "node/connect/routes.h"
 #include "node/http/http_conn.h"
 #include "node/registry/api/visitor.h"
+#include "node/registry/lists/watch_size.h"
 #include "node/registry/lists/watcher.h"
 #include "node/registry/peers/delayed_removal.h"
 #include "node/registry/peers/lease_ticket.h"
@@ -171,6 +172,22 @@ static struct span event_text(struct api *api, const struct iovec *pieces, int c
     return connect_put_members(api, &json, data);
 }
 
+/* Ends the watch with the error that a new one would get. The socket stays open, because it may
+ * hold the lease of the client's peer. */
+static struct span end_large_watch(struct connect *connect)
+{
+    struct json_writer json;
+
+    watcher_free(&connect->watcher->stream);
+    connect->watcher = NULL;
+    api_json_begin(connect->conn.api, &json);
+    writer_put_string(&json, "type", "error");
+    writer_put_number(&json, "status", 403);
+    writer_put_string(&json, "of", "watch");
+    writer_put_string(&json, "error", watch_size_error);
+    return connect_put_members(connect->conn.api, &json, nothing);
+}
+
 /* Returns the next event of the client's watch as a message. Requests only two pieces of text, the
  * maximum for one event, because watcher_output would otherwise add more events. */
 static struct span say_event(struct connect *connect)
@@ -186,6 +203,8 @@ static struct span say_event(struct connect *connect)
         text = event_text(connect->conn.api, pieces, count);
         watcher_sent(&watcher->stream, pieces[0].iov_len + (count > 1 ? pieces[1].iov_len : 0));
     }
+    if (watcher != NULL && watcher->is_too_large)
+        return end_large_watch(connect);
     if (watcher != NULL && watcher->stream.is_ending)
         websocket_close(&connect->conn.websocket, CLOSE_POLICY, "the client is reading too slowly");
     return text;

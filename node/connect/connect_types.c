@@ -13,6 +13,7 @@
 #include "node/registry/api/confirmation.h"
 #include "node/registry/api/departures.h"
 #include "node/registry/api/visitor.h"
+#include "node/registry/lists/watch_size.h"
 #include "node/registry/lists/watcher.h"
 #include "node/registry/peers/default_address.h"
 #include "node/registry/peers/health_reports.h"
@@ -320,16 +321,18 @@ static void end_watch(struct connect *connect)
 static void begin_watch(struct connect *connect, struct http_exchange *exchange, struct span query)
 {
     struct api *api = connect->conn.api;
+    struct caller caller = client_conn_caller(&connect->conn);
 
     if (!query_read(&api->query, query, QUERY_WATCH)) {
         api_error(api, exchange, 400, api->query.error);
         return;
     }
-    if (!api_may_watch(api, exchange))
+    if (!api_may_watch(api, exchange) || !watch_size_admit(api, exchange, &caller))
         return;
     end_watch(connect);
-    connect->watcher = watcher_new(api, watch_filter_new(&api->query.peers, api->view.hash_key),
-                                   api->query.last_event_id);
+    connect->watcher =
+        watcher_new(api, &caller, watch_filter_new(&api->query.peers, api->view.hash_key),
+                    api->query.last_event_id);
     connect->watcher->stream.conn = connect->conn.websocket.stream.conn;
     /* A watch request gets no answer of its own, only the watch's events. */
     api_answer(api, exchange, &(struct api_answer){.status = 204});

@@ -260,10 +260,11 @@ async def _sample(nodes: Nodes, filters: Params, size: int) -> Message:
 
 async def _best_list(nodes: Nodes, filters: Params) -> Message:
     """Returns the peers that should get traffic. If the first node's list is incomplete, returns
-    another node's complete one instead, and tries that node first from then on."""
+    another node's complete one instead, and tries that node first from then on. A truncated list
+    would be truncated at the other nodes too."""
     params = [*filters, SERVING, LIMIT_MAX]
     answer, began = await _list(nodes, params), time.monotonic()
-    if answer.get("complete") is not False or began < nodes.next_search:
+    if answer.get("complete") is not False or answer["is_truncated"] or began < nodes.next_search:
         return answer
 
     async def ask(url: str) -> tuple[str, Message]:
@@ -374,6 +375,9 @@ def _with_peers(answer: dict[str, Any], headers: Headers) -> dict[str, Any]:
     peers = answer.get("peers")
     if not isinstance(peers, list) or not all(isinstance(peer, dict) for peer in peers):
         raise AuroraProtocolError(f"discover: the response has no list of peers: {answer!r:.80}")
-    if headers.get("X-Aurora-Truncated") == "true":
-        log.warning("discover: only the first %d peers are listed; add a filter", len(peers))
-    return {**answer, "peers": [PeerInfo.from_dict(peer) for peer in peers]}
+    is_truncated = headers.get("X-Aurora-Truncated") == "true"
+    if is_truncated:
+        advice = "add a filter, or use the option sample"
+        log.warning("discover: only the first %d peers are listed; %s", len(peers), advice)
+    parsed = [PeerInfo.from_dict(peer) for peer in peers]
+    return {**answer, "peers": parsed, "is_truncated": is_truncated}

@@ -146,7 +146,7 @@ class Watch:
     It starts with an "up" for each existing peer, then "synced". Each step blocks until something
     happens. Leaving a loop closes the watch, unless the program still refers to it. If a node
     fails, the watch moves to the next one, and keeps trying as long as necessary. It raises
-    AuroraError only if the nodes reject the filter.
+    AuroraError only if the nodes reject the filter, or it matches too many peers for a public token.
     """
 
     client: Any  # a reference that keeps the client alive
@@ -345,6 +345,8 @@ class Watch:
             return self._picture.home_has(data.get("home"), data.get("epoch"), data.get("status"))
         if name == "resumed":
             self.resumes += 1
+        elif name == "dropped" and data.get("reason") == "too-large":  # reconnecting would not help
+            raise AuroraRefused(str(self.url), 403, str(data.get("error")))
         elif name == "dropped":
             log.warning("watch: %s closed the stream: %s", self.url, data.get("reason"))
         return []  # ignore unknown events from newer nodes

@@ -34,12 +34,14 @@ void answer_cache_free(struct answer_cache *cache)
 }
 
 static struct answer_place *answer_place_find(const struct answer_cache *cache, uint64_t hash,
-                                              enum query_kind kind, struct span query)
+                                              enum query_kind kind, bool is_public,
+                                              struct span query)
 {
     struct answer_place *place;
 
     TABLE_FOREACH(place, &cache->by_query, hash)
-        if (place->answer.kind == kind && span_equal(span_of(place->key, place->key_len), query))
+        if (place->answer.kind == kind && place->answer.is_public == is_public &&
+            span_equal(span_of(place->key, place->key_len), query))
             return place;
     return NULL;
 }
@@ -75,9 +77,10 @@ static uint64_t hash_of_query(const struct answer_cache *cache, struct span quer
 }
 
 const struct cached_answer *answer_cache_find(struct answer_cache *cache, enum query_kind kind,
-                                              struct span query, uint64_t now_ms)
+                                              bool is_public, struct span query, uint64_t now_ms)
 {
-    struct answer_place *place = answer_place_find(cache, hash_of_query(cache, query), kind, query);
+    struct answer_place *place =
+        answer_place_find(cache, hash_of_query(cache, query), kind, is_public, query);
 
     if (place == NULL || place->answer.body == NULL ||
         now_ms - place->answer.made_ms >= ANSWER_CACHE_MS)
@@ -93,7 +96,8 @@ void answer_cache_put(struct answer_cache *cache, const struct cached_answer *ma
     assert(made->kind != 0 && made->body != NULL);
     if (query.len > ANSWER_CACHE_KEY_BYTES)
         return;
-    struct answer_place *before = answer_place_find(cache, hash, made->kind, query);
+    struct answer_place *before =
+        answer_place_find(cache, hash, made->kind, made->is_public, query);
     bool came_before = before != NULL;
     if (came_before)
         answer_place_drop(cache, before);

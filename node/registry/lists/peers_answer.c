@@ -30,17 +30,17 @@ static void digest_update(struct hash_state *state, const struct view *view, str
 /* Writes an ETag. It is weak because last_seen, timestamp and expires_in may change without a new
  * ETag. It covers the peers' records and, for /v1, also the state of their home nodes, because /v1
  * shows it. */
-static void etag_write(const struct api *api, enum query_kind kind, struct span query,
-                       char out[ANSWER_ETAG_BYTES])
+static void etag_write(const struct api *api, struct span query, struct cached_answer *made)
 {
+    char *out = made->etag;
     struct hash_state state;
     struct hash hash;
-    uint8_t head = (uint8_t)kind;
+    uint8_t head = (uint8_t)(made->kind | (made->is_public ? 0x80 : 0));
 
     hash_begin(&state, "etag");
     hash_update(&state, &head, 1);
     digest_update(&state, &api->view, common_archetype(&api->query.peers));
-    if (kind == QUERY_V1 && !serving_is_settled(&api->view))
+    if (made->kind == QUERY_V1 && !serving_is_settled(&api->view))
         hash_update(&state, api->view.absent_digest, sizeof api->view.absent_digest);
     hash_update(&state, query.data, query.len);
     hash_end(&state, &hash);
@@ -78,10 +78,10 @@ static bool answer_unchanged(struct api *api, const struct http_request *request
 
 /* Returns the cached answer, or NULL if there is no valid one. */
 static const struct cached_answer *cached_answer(struct api *api, enum query_kind kind,
-                                                 struct span asked)
+                                                 bool is_public, struct span asked)
 {
     const struct cached_answer *cached =
-        answer_cache_find(api->cache, kind, asked, api->http.now_ms);
+        answer_cache_find(api->cache, kind, is_public, asked, api->http.now_ms);
     /* A response can only be reused within the same second, because its stored headers contain the
      * date (answer_file.h). */
     bool holds = cached != NULL && cached->date_s == api->http.date_s &&
@@ -96,11 +96,11 @@ static const struct cached_answer *cached_answer(struct api *api, enum query_kin
     return cached;
 }
 
-/* Prepares an answer that is based on the current view. Call query_read first. */
+/* Prepares an answer that is based on the current view. Call search_read_query first. */
 static struct cached_answer answer_of_now(const struct api *api, enum query_kind kind,
-                                          struct span asked)
+                                          bool is_public, struct span asked)
 {
-    struct cached_answer made = {.kind = kind, .made_ms = api->http.now_ms};
+    struct cached_answer made = {.kind = kind, .is_public = is_public, .made_ms = api->http.now_ms};
 
     made.moment = view_stamp_of(&api->view, common_archetype(&api->query.peers));
     made.is_graded = kind == QUERY_TRAEFIK || api->query.peers.is_serving;
@@ -109,7 +109,7 @@ static struct cached_answer answer_of_now(const struct api *api, enum query_kind
     if (kind == QUERY_DISCOVER || kind == QUERY_V1)
         query_warning_write(&api->view, &api->query, made.warning);
     if (!made.is_graded && !made.is_sample)
-        etag_write(api, kind, asked, made.etag);
+        etag_write(api, asked, &made);
     return made;
 }
 
@@ -117,7 +117,8 @@ static void peers_answer(struct api *api, enum query_kind kind, const struct api
                          struct span asked)
 {
     const struct http_request *request = call->request;
-    const struct cached_answer *cached = cached_answer(api, kind, asked);
+    bool is_public = caller_is_public(&call->caller);
+    const struct cached_answer *cached = cached_answer(api, kind, is_public, asked);
 
     if (cached != NULL) {
         if (!answer_unchanged(api, request, call->exchange, cached->etag))
@@ -126,13 +127,13 @@ static void peers_answer(struct api *api, enum query_kind kind, const struct api
     }
     if (!api_can_list(api, call->exchange))
         return;
-    if (!query_read(&api->query, asked, kind)) {
+    if (!search_read_query(api, kind, is_public, asked)) {
         api_error(api, call->exchange, 400, api->query.error);
         return;
     }
     if (kind == QUERY_TRAEFIK && !traefik_check_query(api, call->exchange))
         return;
-    struct cached_answer made = answer_of_now(api, kind, asked);
+    struct cached_answer made = answer_of_now(api, kind, is_public, asked);
     if (!answer_unchanged(api, request, call->exchange, made.etag))
         search_begin(api, call->exchange, asked, &made);
 }
@@ -193,15 +194,15 @@ void api_traefik(struct api *api, const struct api_call *call)
 /* Starts a queued search. Checks the cache first, because another client may have asked for the
  * same list in the meantime. */
 void peers_answer_begin(struct api *api, struct http_exchange *exchange, enum query_kind kind,
-                        struct span asked)
+                        bool is_public, struct span asked)
 {
-    const struct cached_answer *cached = cached_answer(api, kind, asked);
+    const struct cached_answer *cached = cached_answer(api, kind, is_public, asked);
 
     if (cached != NULL) {
         answer_with(api, exchange, cached);
         return;
     }
-    struct cached_answer made = answer_of_now(api, kind, asked);
+    struct cached_answer made = answer_of_now(api, kind, is_public, asked);
     search_begin(api, exchange, asked, &made);
 }
 

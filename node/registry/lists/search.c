@@ -107,12 +107,22 @@ static bool search_look(struct api *api, struct search *search)
     return true;
 }
 
-/* Like search_look, but chooses peers at random. */
+/* Like search_look, but chooses peers at random. If the client has not requested a sample, it gets
+ * one only in place of a truncated list. One extra peer shows whether that is the case. */
 static bool search_sample(struct api *api, struct search *search)
 {
-    search->sample.size = api->query.peers.limit;
-    return sample_advance(&search->sample, api, &search->listing, &search->serving,
-                          &api->searches->prng);
+    search->sample.size = api->query.peers.limit + !api->query.is_sample;
+    if (!sample_advance(&search->sample, api, &search->listing, &search->serving,
+                        &api->searches->prng))
+        return false;
+    if (api->query.is_sample)
+        return true;
+    search->listing.is_cut = sample_cut(&search->sample);
+    if (search->listing.is_cut)
+        return true;
+    search->made.is_sample = false;
+    search_rewind(search);
+    return search_look(api, search);
 }
 
 /* Sorts the matching peers. Returns false if time runs out first. */
@@ -287,11 +297,22 @@ void search_free(struct api *api)
     mem_free(api->searches);
 }
 
+bool search_read_query(struct api *api, enum query_kind kind, bool is_public, struct span asked)
+{
+    if (!query_read(&api->query, asked, kind))
+        return false;
+    if (is_public && api->query.peers.limit > PUBLIC_LIST_MAX)
+        api->query.peers.limit = PUBLIC_LIST_MAX;
+    return true;
+}
+
 void search_begin(struct api *api, struct http_exchange *exchange, struct span asked,
                   const struct cached_answer *made)
 {
     struct search search = {.exchange = exchange, .made = *made, .has_begun = true};
 
+    /* A public token's /discover is a sample, unless search_sample finds that all peers fit. */
+    search.made.is_sample |= made->is_public && made->kind == QUERY_DISCOVER;
     if (made->kind == QUERY_TRAEFIK)
         traefik_begin(api, &search.listing);
     else
@@ -302,7 +323,8 @@ void search_begin(struct api *api, struct http_exchange *exchange, struct span a
         /* The client has other long requests in progress. To save memory, this one drops its
          * results, and starts again later. */
         search_clear(&search);
-        search = (struct search){.exchange = exchange, .made = {.kind = made->kind}};
+        search = (struct search){.exchange = exchange,
+                                 .made = {.kind = made->kind, .is_public = made->is_public}};
         search_enqueue(api, search_new(&search, asked));
     } else {
         search_leave(api, search_new(&search, asked));
@@ -329,12 +351,12 @@ static void search_step(struct api *api, struct http_exchange *exchange)
 
     search_take_out(api, search);
     /* cannot fail, because the same query was read successfully before */
-    (void)query_read(&api->query, asked, search->made.kind);
+    (void)search_read_query(api, search->made.kind, search->made.is_public, asked);
     if (search->has_begun) {
         search_go_on(api, search, asked);
         return;
     }
-    peers_answer_begin(api, exchange, search->made.kind, asked);
+    peers_answer_begin(api, exchange, search->made.kind, search->made.is_public, asked);
     mem_free(search);
 }
 

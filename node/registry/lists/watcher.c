@@ -9,10 +9,10 @@
 #include "base/mem.h"
 #include "node/cluster/view/peer_json.h"
 #include "node/cluster/view/selection.h"
+#include "node/http/http_conn.h"
 #include "node/registry/api/api_answer.h"
-#include "node/registry/api/visitor.h"
-#include "node/registry/lists/routes.h"
 #include "node/registry/lists/serving.h"
+#include "node/registry/lists/watch_size.h"
 
 static_assert(offsetof(struct watcher, stream) == 0, "watcher_of");
 
@@ -86,7 +86,8 @@ static void watcher_choose_start(struct api *api, struct watcher *watcher,
     }
 }
 
-struct watcher *watcher_new(struct api *api, struct watch_filter *filter, struct span last_event_id)
+struct watcher *watcher_new(struct api *api, const struct caller *caller,
+                            struct watch_filter *filter, struct span last_event_id)
 {
     struct watcher *watcher = mem_alloc(sizeof *watcher);
 
@@ -96,6 +97,8 @@ struct watcher *watcher_new(struct api *api, struct watch_filter *filter, struct
     watcher->filter = filter;
     if (filter != NULL && filter->query.is_serving)
         watcher->serving = serving_watch_new(api, &filter->query);
+    if (caller_is_public(caller))
+        watcher->size = mem_alloc(sizeof *watcher->size);
     watcher->spoke_ms = api->http.now_ms;
     watcher_choose_start(api, watcher, last_event_id);
     buffer_add_text(&api->watch->scratch, "retry: 2000\n\n");
@@ -112,6 +115,7 @@ void watcher_free(struct http_stream *stream)
     shared_text_release(watcher->text);
     shared_text_release(watcher->last);
     serving_watch_free(watcher->serving);
+    mem_free(watcher->size);
     mem_free(watcher->filter);
     mem_free(watcher->cursor);
     mem_free(watcher);
@@ -294,6 +298,31 @@ bool watcher_is_too_slow(const struct watcher *watcher, const struct watch_ring 
                                             : watcher->next < ring->first;
 
     return !watcher->stream.is_ending && !watcher->is_early && is_lost;
+}
+
+/* Ends the watch if it matches too many peers. Returns false if nothing may be sent yet, because
+ * counting them takes another step. */
+static bool watcher_check_size(struct api *api, struct watcher *watcher)
+{
+    struct json_writer json;
+
+    if (watcher->size == NULL || watcher->stream.is_ending ||
+        (watcher->is_early && !view_is_complete(&api->view)))
+        return true;
+    enum watch_size_result result = watch_size_check(watcher->size, api, watcher->filter);
+    if (result != WATCH_SIZE_EXCEEDED)
+        return result == WATCH_SIZE_FITS;
+    size_t at = watch_data_begin(api->watch, &json);
+    writer_put_string(&json, "reason", "too-large");
+    writer_put_string(&json, "error", watch_size_error);
+    watch_data_end(&json, at);
+    watcher->last = watch_text(api);
+    watcher->is_too_large = true;
+    if (watcher->stream.conn->stream == &watcher->stream)
+        watcher_stop(&watcher->stream, false);
+    else
+        watcher->stream.is_ending = true; /* a WebSocket outlives its watch */
+    return true;
 }
 
 /* --- Choosing what to send --- */
@@ -498,7 +527,7 @@ int watcher_output(struct http_stream *stream, struct iovec *iov, int max)
 
     if (watcher_is_too_slow(watcher, &api->watch->ring))
         watcher_stop(stream, true);
-    enum offer offer = watcher_look(api, watcher);
+    enum offer offer = watcher_check_size(api, watcher) ? watcher_look(api, watcher) : OFFER_LATER;
     watcher->is_idle = offer == OFFER_NOTHING;
     if (offer == OFFER_LATER)
         http_stream_wake(stream);
@@ -546,57 +575,4 @@ void watcher_sent(struct http_stream *stream, size_t len)
         len -= sent_text(watcher, len);
     while (len > 0)
         len -= sent_change(watcher->api, watcher, len);
-}
-
-/* --- GET /v1/watch --- */
-
-static const struct http_stream_functions stream_functions = {
-    .output = watcher_output,
-    .sent = watcher_sent,
-    .stop = watcher_stop,
-    .free = watcher_free,
-};
-
-/* Returns the id of the last event that the client received. Prefers the header to the URL: when a
- * browser reconnects, it repeats the original URL and sends the newer id in the header. */
-static struct span last_event_id(const struct api *api, const struct http_request *request)
-{
-    struct span header = request->headers[HEADER_LAST_EVENT_ID];
-
-    return header.len > 0 ? header : api->query.last_event_id;
-}
-
-static void watcher_end_with_token(struct hold *hold)
-{
-    struct watcher *watcher =
-        (struct watcher *)(void *)((char *)hold - offsetof(struct watcher, hold));
-
-    http_stream_end(&watcher->stream);
-}
-
-/* Opens a stream of changes, even before the first sync is complete. Waiting is better than an
- * error status, after which a browser's EventSource would never reconnect. */
-void api_v1_watch(struct api *api, const struct api_call *call)
-{
-    struct api_answer answer = {.status = 200, .is_stream = true, .is_about_peers = true};
-    struct http_exchange *exchange = call->exchange;
-
-    if (!query_read(&api->query, call->request->query, QUERY_WATCH)) {
-        api_error(api, exchange, 400, api->query.error);
-        return;
-    }
-    if (!api_may_stream(api, exchange) || !api_may_watch(api, exchange) ||
-        !visitor_admit_stream(api, exchange, &call->caller))
-        return;
-    exchange->is_last = true; /* the stream ends when the connection closes */
-    if (!exchange->is_head_only) {
-        struct span last_id = last_event_id(api, call->request);
-        struct watch_filter *filter = watch_filter_new(&api->query.peers, api->view.hash_key);
-
-        struct watcher *watcher = watcher_new(api, filter, last_id);
-
-        hold_begin(api, &watcher->hold, &call->caller, watcher_end_with_token);
-        http_stream_open(exchange, &watcher->stream, &stream_functions);
-    }
-    api_answer(api, exchange, &answer);
 }

@@ -25,6 +25,8 @@ struct watcher {
     TAILQ_ENTRY(watcher) place;    /* entry in watch.all */
     struct watch_filter *filter;   /* owned, or NULL if the client wants all peers */
     struct serving_watch *serving; /* replaces the ring buffer if the filter has serving=true */
+    struct watch_size *size;       /* owned, or NULL if the number of peers is not limited */
+    bool is_too_large;             /* the stream is ending because of that limit */
     bool is_idle;                  /* there was nothing to send at the last attempt */
     bool is_early;                 /* the snapshot has to wait until the first sync is complete */
     bool is_complete;              /* what the client was last told about api_has_all_peers */
@@ -57,7 +59,8 @@ static inline struct watcher *watcher_of(struct http_stream *stream)
 /* Creates a watcher that gets all changes after `last_event_id`, or a snapshot if its data is NULL.
  * Takes ownership of the filter. The caller either opens the watcher's stream, or calls the stream
  * functions (watcher_output and others) itself. */
-struct watcher *watcher_new(struct api *, struct watch_filter *, struct span last_event_id);
+struct watcher *watcher_new(struct api *, const struct caller *, struct watch_filter *,
+                            struct span last_event_id);
 
 /* Returns true if the client reads so slowly that the ring buffer has overwritten its next
  * changes, or if there is no room for the peers of its filter serving=true. */
