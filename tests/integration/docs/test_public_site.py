@@ -274,8 +274,8 @@ def test_two_strangers_exchange_greetings_and_outlive_a_host(deployment):
         return {peer["peer_id"]: peer["address"] for peer in peers}
 
     def home_of(peer_id):
-        url = f"127.0.0.1:4780/v1/peers/{peer_id}"
-        return json.loads(deployment.hosts[1].sh(f"curl -sH 'X-Api-Key: {token}' {url}")).get("home")
+        curl = f"curl -sH 'X-Api-Key: {token}' 127.0.0.1:4780/v1/peers/{peer_id}"
+        return json.loads(deployment.hosts[1].sh(curl)).get("home")
 
     with deployment.site("public-site-page", token):
         with first.open_page(SITES[0]) as one, second.open_page(SITES[1]) as other:
