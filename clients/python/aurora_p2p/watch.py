@@ -146,7 +146,7 @@ class Watch:
     It starts with an "up" for each existing peer, then "synced". Each step blocks until something
     happens. Leaving a loop closes the watch, unless the program still refers to it. If a node
     fails, the watch moves to the next one, and keeps trying as long as necessary. It raises
-    AuroraError only if the nodes reject the filter, or it matches too many peers for a public token.
+    AuroraError only if the nodes reject the filter, or too many peers match for a public token.
     """
 
     client: Any  # a reference that keeps the client alive

@@ -8,7 +8,8 @@ from typing import Any
 import pytest
 
 from drivers import Client, Make, Refusal
-from harness import Node
+from harness import Node, run
+from history_peers import peer_environment
 from python_stage import answers
 
 pytestmark = pytest.mark.extended("needs Node.js")
@@ -32,6 +33,16 @@ def test_sample_comes_from_the_node(node: Node, make: Make) -> None:
     check_samples(make([node]))
 
 
+def test_javascript_accepts_sample_as_a_second_argument(node: Node) -> None:
+    for peer_id in IDS:
+        node.register(peer_id, ["web"])
+    script = """const { DiscoveryClient } = await import(process.env.MODULE);
+const client = new DiscoveryClient(process.argv[1]);
+console.log((await client.discover('web', { sample: 2 })).length);"""
+    command = ["node", "--input-type=module", "-e", script, node.url("")]
+    assert run(*command, env=peer_environment()).strip() == "2"
+
+
 def test_own_peer_can_be_excluded_from_a_sample(node: Node, make: Make, kind: str) -> None:
     for peer_id in ("me", "you"):
         node.register(peer_id, ["web"])
@@ -40,7 +51,7 @@ def test_own_peer_can_be_excluded_from_a_sample(node: Node, make: Make, kind: st
     assert {client.discover("web", sample=1, **exclude)[0]["peer_id"] for _ in range(20)} == {"you"}
 
 
-def test_whole_list_of_an_older_node_is_sampled_locally(node: Node, server: Any, make: Make) -> None:
+def test_list_of_an_older_node_is_sampled_locally(node: Node, server: Any, make: Make) -> None:
     for peer_id in IDS:
         node.register(peer_id, ["web"])
     check_samples(make([server(answers(node.get("/discover").text)).url]))
