@@ -245,7 +245,8 @@ static struct command command_from(const json_t *fields)
     if (json_object_get(fields, "seq") != NULL)
         command.seq = NUMBER("seq");
     if (json_object_get(fields, "text") != NULL) {
-        command.permit = (struct permit){TEXT("scope"), WRITE_REPORT, true, false};
+        command.permit =
+            (struct permit){.scope = TEXT("scope"), .action = WRITE_REPORT, .is_admin = true};
         command.permit.scope.len++;
         command.change =
             (struct health_change){HEALTH_UNHEALTHY, MAINTENANCE_OFF, true, TEXT("text"), 0};
