@@ -11,7 +11,7 @@ import pytest
 import websockets
 
 from harness import AURORA, aurora, ended, environment, wait_until
-from public_site import PAGE, WIDEST, Site, description
+from visitor_site import PAGE, WIDEST, Site, description
 from releases import RELEASES, program
 
 ANN, BOB, EVE = "198.51.100.1", "198.51.100.2", "203.0.113.66"
