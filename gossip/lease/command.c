@@ -202,10 +202,8 @@ static enum gossip_result take_over(struct gossip *g, struct peer *peer,
     struct record record;
     statement_record_of(peer_winner(g, peer)->blob, &record);
     enum gossip_result result = lease_token_check(&record, command_token(command), false);
-    if (result == RESULT_OK)
-        result = holder_check_visitor(g, peer, &command->permit, 0);
     if (result == RESULT_OK && adopt_peer(g, peer, &result))
-        holder_take(g, peer_lease(g, peer), command->permit.visitor);
+        return RESULT_OK;
     return result;
 }
 
@@ -243,6 +241,11 @@ void command_run(struct gossip *g, struct peer *peer, struct command *command,
     if (command->is_farewell && !peer_is_ours(g, peer))
         return;
     command_authorize(g, peer, command, reply);
+    /* A lease counts towards the visitor who has renewed it last. Anybody may renew a peer, and
+     * could otherwise use up another address's limit by keeping its departed peers listed. */
+    bool is_renewal = command->kind == COMMAND_HEARTBEAT && !command->is_farewell;
+    if (reply->result == RESULT_OK && is_renewal)
+        reply->result = holder_check_visitor(g, peer, &command->permit, 0);
     if (reply->result == RESULT_OK && command->kind == COMMAND_HEARTBEAT && !peer_is_ours(g, peer))
         reply->result = take_over(g, peer, command);
     if (reply->result != RESULT_OK)
@@ -255,6 +258,8 @@ void command_run(struct gossip *g, struct peer *peer, struct command *command,
         lease_farewell(g, peer, command, reply);
     else
         observe_heartbeat(g, peer, command, reply);
+    if (reply->result == RESULT_OK && is_renewal)
+        holder_take(g, peer_lease(g, peer), command->permit.visitor);
 }
 
 static void expired_deregister(struct gossip *g, const struct command *command, struct blob *last,
@@ -303,9 +308,7 @@ static void expired_revive(struct gossip *g, struct command *command, struct rec
     }
     if (adopt_with(g, peer, &record) != RESULT_OK)
         return;
-    peer = registry_peer(g, command->peer_id);
-    holder_take(g, peer_lease(g, peer), command->permit.visitor);
-    command_run(g, peer, command, reply);
+    command_run(g, registry_peer(g, command->peer_id), command, reply);
     reply->has_revived = reply->result == RESULT_OK;
     batch_flush(g);
 }
@@ -414,7 +417,8 @@ static void command_answer(struct gossip *g, struct command *command, struct ans
             batch_flush(g); /* the operation must be sent before the answer (see batch_reply) */
         else if (command->kind == COMMAND_DEREGISTER || command->is_farewell)
             batch_hurry(g); /* the sender holds its reply until the deletion has arrived there */
-        answer->result = reply.result;
+        /* The protocol has no result of its own for a visitor's limit. */
+        answer->result = reply.result == RESULT_QUOTA_VISITOR ? RESULT_QUOTA_HOME : reply.result;
         answer->expires_in_ms = reply.expires_in_ms;
         answer->seq =
             command->kind == COMMAND_REPORT ? g->registry->own->applied : seq_of(reply.record);

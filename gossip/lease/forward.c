@@ -294,6 +294,8 @@ static void forward_on_result(struct gossip *g, struct forward *forward,
         .wall_ms = g->now.wall_ms,
         .expires_in_ms = message->forward_reply.expires_in_ms,
     };
+    if (forward->settled.result == RESULT_QUOTA_HOME && forward->command.permit.visitor != 0)
+        forward->settled.result = RESULT_QUOTA_VISITOR; /* see command_answer */
     if (peer != NULL && (entry_is_record(peer_winner(g, peer)) || forward->wait != WAIT_NONE))
         forward->settled.record = blob_retain(peer_winner(g, peer)->blob);
     bool is_reported =

@@ -307,7 +307,7 @@ struct permit {
     bool is_admin;
     bool overrides_token; /* the client needs no lease token */
     /* The client's number (holder.h) if it has a public token, or else 0, and the most leases that
-     * such a client may have on this node. Neither is sent to another node. */
+     * such a client may have on one node. */
     uint64_t visitor;
     uint32_t visitor_leases_max;
 };

@@ -350,7 +350,9 @@ struct blob *statement_of_head(const struct head *head, const struct key_pair *p
 
 static void put_command_details(struct wire_writer *writer, const struct command *command)
 {
-    wire_put_array(writer, 7U + (command->change.weight != 0));
+    bool has_visitor = command->permit.visitor != 0;
+    bool has_weight = has_visitor || command->change.weight != 0;
+    wire_put_array(writer, 7U + has_weight + 2U * has_visitor);
     wire_put_uint(writer, command->permit.action);
     wire_put_uint(writer, command->permit.is_admin);
     wire_put_uint(writer, command->permit.overrides_token);
@@ -358,8 +360,12 @@ static void put_command_details(struct wire_writer *writer, const struct command
     wire_put_uint(writer, command->change.is_kept ? HEALTH_KEPT : command->change.state);
     wire_put_uint(writer, command->change.maintenance);
     wire_put_text(writer, command->change.reason);
-    if (command->change.weight != 0)
+    if (has_weight)
         wire_put_uint(writer, command->change.weight);
+    if (has_visitor) {
+        wire_put_uint(writer, command->permit.visitor);
+        wire_put_uint(writer, command->permit.visitor_leases_max);
+    }
 }
 
 struct blob *statement_of_command(const struct command *command, const struct key_pair *pair,
@@ -374,7 +380,8 @@ struct blob *statement_of_command(const struct command *command, const struct ke
     bool has_details = command->change.state != HEALTH_UNKNOWN ||
                        command->change.maintenance != MAINTENANCE_UNCHANGED ||
                        command->change.weight != 0 || command->change.reason.len > 0 ||
-                       command->permit.scope.len > 0 || command->permit.action != WRITE_AS_OWNER;
+                       command->permit.scope.len > 0 || command->permit.action != WRITE_AS_OWNER ||
+                       command->permit.visitor != 0;
     struct wire_writer *writer = draft_begin(&draft, STATEMENT_COMMAND, 7 + count + has_details);
     wire_put_uint(writer, command->origin);
     wire_put_uint(writer, command->target);

@@ -423,16 +423,22 @@ static bool read_command_details(struct cursor cursor, struct command *command)
     uint64_t state = cursor_uint(&cursor), maintenance = cursor_uint(&cursor);
     struct span reason = cursor_text(&cursor);
     uint64_t weight = count > 7 ? cursor_uint(&cursor) : 0;
-    command->permit = (struct permit){.scope = scope,
-                                      .action = (enum write_action)action,
-                                      .is_admin = is_admin,
-                                      .overrides_token = overrides_token};
+    uint64_t visitor = count > 9 ? cursor_uint(&cursor) : 0;
+    uint64_t leases_max = count > 9 ? cursor_uint(&cursor) : 0;
+    command->permit =
+        (struct permit){.scope = scope,
+                        .action = (enum write_action)action,
+                        .is_admin = is_admin,
+                        .overrides_token = overrides_token,
+                        .visitor = visitor,
+                        .visitor_leases_max = visitor != 0 ? (uint32_t)leases_max : 0};
     command->change = (struct health_change){
         state == HEALTH_KEPT ? HEALTH_UNHEALTHY : (enum health_state)state,
         (enum maintenance_change)maintenance, state == HEALTH_KEPT, reason, (uint16_t)weight};
     return !cursor.is_bad && action <= WRITE_REPORT && state <= HEALTH_KEPT &&
-           weight <= WEIGHT_REGISTERED && maintenance <= MAINTENANCE_OFF &&
-           health_reason_is_fine(reason) && (scope.len == 0 || scope.data[scope.len - 1] == '\0');
+           leases_max <= UINT32_MAX && weight <= WEIGHT_REGISTERED &&
+           maintenance <= MAINTENANCE_OFF && health_reason_is_fine(reason) &&
+           (scope.len == 0 || scope.data[scope.len - 1] == '\0');
 }
 
 bool statement_read_command(struct span bytes, struct command *command)

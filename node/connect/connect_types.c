@@ -490,13 +490,19 @@ static bool visitor_may_send(struct connect *connect, struct http_exchange *exch
     struct caller caller = client_conn_caller(&connect->conn);
     struct api *api = connect->conn.api;
     bool is_closed = !(connect->asked->type->flags & CONNECT_FOR_VISITORS);
+    bool is_large = message->text.len > HTTP_BODY_MAX_BYTES;
 
     if (!caller_is_public(&caller))
         return true;
-    return (!is_closed || connect_take_id(connect, exchange, message)) &&
-           visitor_check_rate(api, exchange, &caller, RATE_REQUESTS, message->text.len) &&
+    if ((is_closed || is_large) && !connect_take_id(connect, exchange, message))
+        return false;
+    /* A large message must get its own error, because no wait would let it pass the rate limit. */
+    return visitor_check_rate(api, exchange, &caller, RATE_REQUESTS,
+                              is_large ? HTTP_BODY_MAX_BYTES : message->text.len) &&
            visitor_check_unused(api, exchange, &caller, is_closed, "type",
-                                "send this type of message");
+                                "send this type of message") &&
+           visitor_check_unused(api, exchange, &caller, is_large, "data",
+                                "send a message of more than 64 KiB");
 }
 
 void connect_hear(struct connect *connect, struct http_exchange *exchange, struct span text)

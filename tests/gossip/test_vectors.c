@@ -244,6 +244,13 @@ static struct command command_from(const json_t *fields)
     }
     if (json_object_get(fields, "seq") != NULL)
         command.seq = NUMBER("seq");
+    if (json_object_get(fields, "visitor") != NULL) {
+        command.permit = (struct permit){.scope = TEXT("scope"),
+                                         .action = WRITE_TOKENLESS_HEARTBEAT,
+                                         .visitor = NUMBER("visitor"),
+                                         .visitor_leases_max = (uint32_t)NUMBER("limit")};
+        command.permit.scope.len++;
+    }
     if (json_object_get(fields, "text") != NULL) {
         command.permit =
             (struct permit){.scope = TEXT("scope"), .action = WRITE_REPORT, .is_admin = true};

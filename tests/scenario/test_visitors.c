@@ -111,3 +111,22 @@ Test(visitors, adoption_counts_towards_the_limit)
     }
     cr_assert_not(cluster_sees_peer(c, WITNESS, "second"));
 }
+
+Test(visitors, lease_counts_towards_whoever_has_renewed_it_last)
+{
+    for (size_t node = 0; node < 2; node++) {
+        boot();
+        cr_assert(registers(0, ANN, "departed", DERIVED_TOKEN_MARK));
+        cr_assert(renews(node, BOB, "departed"));
+        cr_assert_not(registers(0, BOB, "bobs", DERIVED_TOKEN_MARK));
+        cr_assert(registers(0, ANN, "next", DERIVED_TOKEN_MARK));
+        /* Bob has reached his limit, so he cannot keep a second peer listed. */
+        for (uint64_t ms = 0; cluster_sees_peer(c, WITNESS, "next"); ms += 20000) {
+            cr_assert_lt(ms, EXPIRY_MS);
+            cr_assert(renews(node, BOB, "departed"));
+            (void)renews(node, BOB, "next");
+            cluster_run_for(c, 16000);
+        }
+        scene_end();
+    }
+}

@@ -72,7 +72,9 @@ def elements(kind, f):
         return [number, f["origin"], f["target"], f["request"], f["kind"], f["peer_id"],
                 f["token_hash"], *since_1_2, *(
                     [[3, 1, 0, f["scope"].encode() + b"\0", 3, 2, f["text"]]]
-                    if "text" in f else [])]
+                    if "text" in f else
+                    [[1, 0, 0, f["scope"].encode() + b"\0", 0, 0, "", 0, f["visitor"], f["limit"]]]
+                    if "visitor" in f else [])]
     assert kind == "peer"
     return [number, f["peer_id"], f["address"], f["port"], f["archetypes"], f["metadata"],
             f["ttl_s"], f["peer_version"]]
@@ -184,6 +186,8 @@ def good_statements():
     yield "command", "command", COMMAND
     yield "command_later_kind", "command", with_(COMMAND, kind=3)
     yield "command_report", "command", with_(COMMAND, kind=3, scope="register:web", text="slow")
+    yield "command_of_a_visitor", "command", with_(COMMAND, kind=1, scope="public register",
+                                                   visitor=2**63 - 1, limit=256)
     yield "command_with_token", "command", with_(COMMAND, kind=2, token_hash=bytes(range(16)))
     yield "command_for_a_life", "command", with_(COMMAND, target_epoch=1763812900)
     yield "command_farewell", "command", with_(COMMAND, target_epoch=1763812900, keeper=2,

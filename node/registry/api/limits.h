@@ -39,11 +39,11 @@
 /* Default of --visitor-limit: enough for a school behind one NAT, and a small part of a node. */
 #define VISITOR_LIMIT_DEFAULT 256
 /* Requests, registrations or messages per second from one address, unless --visitor-limit is
- * higher. A message counts once for every VISITOR_MESSAGE_UNIT_BYTES. It waits for its recipient
- * for up to LETTER_WAIT_MS, so one address can then use about a third of LETTERS_MAX and of
- * LETTERS_MAX_BYTES. */
+ * higher. A message waits for its recipient for up to LETTER_WAIT_MS, so one address can use about
+ * a third of LETTERS_MAX. It counts once for every VISITOR_MESSAGE_UNIT_BYTES, which allows about
+ * 1 Mbit/s: ample for signalling, but too little to fill a recipient's mobile link. */
 #define VISITOR_RATE_PER_S         256
-#define VISITOR_MESSAGE_UNIT_BYTES 4096
+#define VISITOR_MESSAGE_UNIT_BYTES 512
 
 /* --- Requests in progress --- */
 

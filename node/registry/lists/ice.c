@@ -79,6 +79,8 @@ static bool walk_is_cut(struct walk *walk)
 struct stun_reach {
     struct addr private_address; /* ADDR_NONE if there is none */
     bool has_public;
+    bool omits_private; /* the client is a visitor at a public address, who cannot reach them */
+    size_t count;       /* servers in the response */
 };
 
 static bool address_is_public(const struct addr *addr)
@@ -114,10 +116,14 @@ static void put_stun(struct json_writer *json, const char *url, struct stun_reac
 {
     struct addr addr;
 
-    if (!net_parse(url + strlen("stun:"), 0, &addr) || address_is_public(&addr))
+    if (!net_parse(url + strlen("stun:"), 0, &addr) || address_is_public(&addr)) {
         reach->has_public = true;
-    else
+    } else {
         reach->private_address = addr;
+        if (reach->omits_private)
+            return;
+    }
+    reach->count++;
     writer_object_open(json);
     writer_put_array(json, "urls");
     writer_string(json, url);
@@ -152,14 +158,12 @@ static bool put_stun_peers(const struct api *api, struct json_writer *json,
                            struct stun_reach *reach)
 {
     struct walk walk = walk_begin(api, "stun");
-    size_t count = api->options.stun_count;
     char url[URL_MAX_BYTES];
 
-    while (count < ICE_STUN_MAX && walk_next(&walk, url)) {
+    while (reach->count < ICE_STUN_MAX && walk_next(&walk, url)) {
         if (view_peer_is_unattended(&api->view, walk.peer) || url_is_own_stun(api, url))
             continue;
         put_stun(json, url, reach);
-        count++;
     }
     return walk_is_cut(&walk);
 }
@@ -211,7 +215,8 @@ static const char *put_turn_peers(const struct api *api, const struct caller *ca
 void api_v1_ice(struct api *api, const struct api_call *call)
 {
     struct json_writer json;
-    struct stun_reach reach = {0};
+    struct stun_reach reach = {.omits_private = caller_is_public(&call->caller) &&
+                                                address_is_public(&call->caller.from)};
 
     if (!api_can_list(api, call->exchange))
         return;

@@ -294,13 +294,37 @@ async def test_large_messages_use_up_only_the_rate_of_their_own_address(cluster)
     async with Site(cluster) as site:
         ann = await site.visitor(ANN).page("visitor-a")
         eve = await site.visitor(EVE).page("visitor-e")
+        assert await eve.status("send", to="visitor-a", data="x" * 66_000) == 403
         for _ in range(50):
-            response = await eve.request("send", to="visitor-e", data="x" * 1_000_000)
-            eve.messages.clear()
+            response = await eve.request("send", to="visitor-e", data="x" * 65_000)
             if response["type"] == "error":
                 break
         assert response.get("status") == 429 and "rate limit" in response["error"]
-        assert await ann.status("send", to="visitor-a", data="x" * 1_000_000) == 200
+        assert await ann.status("send", to="visitor-a", data="x" * 65_000) == 200
+
+
+def test_a_stranger_who_renews_a_peer_pays_for_it(cluster):
+    site = Site(cluster, "--visitor-limit", "1", count=2)
+    ann, eve = site.visitor(ANN), site.visitor(EVE, node=cluster.nodes[1])
+    assert ann.register("visitor-a").status_code == 200
+    assert eve.heartbeat("visitor-a").status_code == 200
+    assert ann.register("visitor-b").status_code == 200
+    refusal = eve.heartbeat("visitor-b")
+    assert refusal.status_code == 429 and "--visitor-limit" in refusal.json()["error"]
+
+
+def test_a_visitor_on_the_internet_gets_no_private_stun_server(cluster):
+    site = Site(cluster)
+    for address in ("10.0.0.1", "203.0.113.1"):
+        assert site.node.register(f"stun-{address}", ["stun"], 3478, address).status_code == 200
+
+    def hosts(visitor):
+        servers = visitor.request("GET", "/v1/ice").json()["ice_servers"]
+        return {server["urls"][0].split(":")[1] for server in servers}
+
+    assert hosts(site.visitor(ANN)) == {"203.0.113.1"}
+    for other in (site.visitor("10.0.0.7"), site.visitor(ANN, site.token("read"))):
+        assert hosts(other) == {"10.0.0.1", "203.0.113.1"}
 
 
 # --- Messages ---
