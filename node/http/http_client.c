@@ -44,6 +44,7 @@ static struct http_client *client_new(struct http_clients *clients, uint64_t has
     client->key = *key;
     for (size_t i = 0; i < HTTP_TURNS; i++)
         fair_owner_init(&client->work[i]);
+    fair_owner_init(&client->renewals);
     fair_owner_init(&client->others);
     fair_owner_init(&client->addon_work[0]);
     fair_owner_init(&client->addon_work[1]);
@@ -72,6 +73,7 @@ void http_client_leave(struct http_clients *clients, struct http_client *client)
     assert(client->conn_count > 0);
     if (--client->conn_count > 0)
         return;
+    assert(!fair_owner_has_work(&client->renewals));
     assert(!fair_owner_has_work(&client->others) && client->other_count == 0);
     assert(!fair_owner_has_work(&client->addon_work[0]) &&
            !fair_owner_has_work(&client->addon_work[1]));

@@ -32,9 +32,9 @@ struct http_client {
     struct idle_client idle;
     struct fair_owner work[HTTP_TURNS];
     size_t message_bytes; /* bytes reserved for large incoming messages (http_budget.h) */
-    /* For the application: the queue of this client's commands to the gossip thread, and the number
-     * of its requests in progress. */
-    struct fair_owner others;
+    /* For the application: the queues of this client's commands to the gossip thread, and the
+     * number of its requests in progress. */
+    struct fair_owner renewals, others;
     size_t other_count;
     /* For the application: the number of this client's lease commands in the gossip thread, and how
      * many it has sent beyond its window in the millisecond `excess_ms` (waiting.h). */

@@ -117,7 +117,8 @@ void http_conn_name(struct http_conn *conn, const struct addr *from)
 
     client_leave(conn);
     conn->client = http_client_enter(clients, from);
-    idle_begin(&clients->idle, &conn->client->idle, &conn->idle, 0);
+    if (conn->exceeded == OVER_NONE)
+        idle_begin(&clients->idle, &conn->client->idle, &conn->idle, 0);
     conn->from = *from;
     conn->is_named = true;
 }
@@ -267,7 +268,7 @@ static void answer_message(struct http_conn *conn)
 
     exchange->is_head_only = request.method == METHOD_HEAD;
     exchange->is_http10 = message->is_http10;
-    exchange->is_last = message->is_last || conn->http->is_stopping;
+    exchange->is_last = message->is_last || conn->http->is_stopping || conn->exceeded != OVER_NONE;
     conn->http->functions->answer(conn->http->application, &request, exchange);
     if (exchange->is_last)
         conn->is_closing = true;
@@ -541,6 +542,10 @@ enum http_conn_fate http_conn_on_time(struct http_conn *conn)
         return CONN_STAYS;
     if (conn->parse.is_reading) {
         http_conn_refuse(conn, 408, "timed out waiting for the request");
+        return CONN_SPEAKS;
+    }
+    if (conn->first == NULL && conn->exceeded != OVER_NONE) {
+        http_conn_refuse(conn, 503, HTTP_TOO_MANY);
         return CONN_SPEAKS;
     }
     return conn->first == NULL ? CONN_GOES : CONN_STAYS;

@@ -27,6 +27,7 @@ struct http_conn {
     bool is_named; /* `from` was named by a trusted proxy with the PROXY protocol */
     struct http_client *client;
     struct http_address *address; /* counts the connection; NULL without a socket */
+    enum http_over exceeded;      /* the limit that a spare connection exceeds, else OVER_NONE */
     /* The connection's entries in the queues of http_client.h. */
     struct fair_work turns[HTTP_TURNS];
     struct idle_conn idle;

@@ -23,16 +23,39 @@ static struct http_socket *socket_of(struct http_conn *conn)
 
 /* --- Room for new connections --- */
 
-/* Closes an idle connection to make room for a new one. Returns false if none may be closed. */
+/* Turns a connection that has not had a request into a spare one. Returns false if none is free. */
+static bool server_take_spare(struct http_server *server, struct http_conn *conn,
+                              enum http_over over)
+{
+    if (!http_team_take_spare(server->http->team, conn->address))
+        return false;
+    conn->exceeded = over;
+    conn->read_deadline_ms = server->http->now_ms + HTTP_SPARE_MS;
+    http_conn_wake(conn); /* so that it is not closed to make room */
+    return true;
+}
+
+/* Returns true if the connection is so new that its first request is probably on the way. */
+static bool socket_is_new(const struct http_socket *socket)
+{
+    return socket->conn.idle.since_ms == 0 &&
+           socket->server->http->now_ms < socket->opened_ms + HTTP_IN_USE_MS;
+}
+
+/* Closes an idle connection to make room for `newcomer`. Returns false if none may be closed. A new
+ * connection becomes a spare one instead, because it may be a load balancer's health check. */
 static bool server_make_room(struct http_server *server, const struct http_conn *newcomer,
-                             bool is_own)
+                             enum http_over over)
 {
     struct http_conn *idle;
 
     for (int tries = HTTP_ROOM_TRIES; tries > 0; tries--) {
-        if ((idle = http_conn_idlest(server->http, newcomer, is_own)) == NULL)
+        if ((idle = http_conn_idlest(server->http, newcomer, over == OVER_ADDRESS)) == NULL)
             return false;
         if (http_socket_is_silent(socket_of(idle))) {
+            if (over != OVER_NONE && socket_is_new(socket_of(idle)) &&
+                server_take_spare(server, idle, over))
+                return true;
             stat_add(&server->http->stats->connections_replaced, 1);
             http_socket_close(socket_of(idle));
             return true;
@@ -42,16 +65,22 @@ static bool server_make_room(struct http_server *server, const struct http_conn 
     return false;
 }
 
-/* Refuses the connection with 503 if it exceeds a limit and no idle connection can be closed
- * instead. Does not wait for a request first. */
+/* A connection that exceeds a limit replaces an idle one, or else becomes a spare one. If neither
+ * is possible, refuses it with 503, without waiting for a request. May free the socket. */
 static void server_admit(struct http_server *server, struct http_socket *socket,
                          enum http_over over)
 {
-    if (over == OVER_NONE || server_make_room(server, &socket->conn, over == OVER_ADDRESS))
+    if (over == OVER_NONE || server_make_room(server, &socket->conn, over))
         return;
+    if (server_take_spare(server, &socket->conn, over)) {
+        /* Read now: behind thousands of other connections, unread ones would use up the spares. */
+        socket->is_readable = true;
+        http_socket_serve(socket, TURN_SHORT);
+        return;
+    }
     stat_add(&server->http->stats->connections_refused, 1);
     http_team_log_refusal(over, &socket->conn.from, server->http->now_ms);
-    http_conn_refuse(&socket->conn, 503, "too many connections; try again soon");
+    http_conn_refuse(&socket->conn, 503, HTTP_TOO_MANY);
     http_conn_enqueue(&socket->conn, TURN_SHORT);
 }
 
@@ -151,7 +180,7 @@ static bool accept_one(struct http_server *server, int listener)
             return false;
         bool is_short = errno == EMFILE || errno == ENFILE;
         stat_add(&server->http->stats->accept_errors, 1);
-        if (is_short && server_make_room(server, NULL, false))
+        if (is_short && server_make_room(server, NULL, OVER_NONE))
             return true;
         pause_accepting(server);
         return false;

@@ -152,6 +152,13 @@ static void socket_forget(struct http_socket *socket)
     }
 }
 
+static void socket_return_spare(struct http_socket *socket)
+{
+    if (socket->conn.exceeded != OVER_NONE)
+        http_team_return_spare(socket->server->http->team, socket->conn.address);
+    socket->conn.exceeded = OVER_NONE;
+}
+
 void http_socket_close(struct http_socket *socket)
 {
     struct http_team *team = socket->server->http->team;
@@ -162,6 +169,7 @@ void http_socket_close(struct http_socket *socket)
     if (http_conn_is_cut_off(&socket->conn))
         setsockopt(socket->number, SOL_SOCKET, SO_LINGER, &(struct linger){.l_onoff = 1},
                    sizeof(struct linger)); /* zero timeout, so close() resets the connection */
+    socket_return_spare(socket);
     close(socket->number);
     socket_forget(socket); /* first, because the end of its stream is counted in `address` */
     http_team_leave(team, address, was_lingering);
@@ -220,6 +228,7 @@ static void socket_finish(struct http_socket *socket)
     socket->linger_until_ms =
         server->http->now_ms + (has_receipts ? HTTP_WRITE_MS : HTTP_LINGER_MS);
     server->lingering_count++;
+    socket_return_spare(socket);
     http_team_linger(server->http->team);
     loop_fd_watch(&socket->fd, LOOP_READ);
 }
@@ -358,7 +367,7 @@ static void socket_advance(struct http_socket *socket)
     enum next next = socket_move_bytes(socket);
 
     if (next == SOCKET_MOVES && !socket_hand_over(socket)) {
-        http_conn_stay(&socket->conn, 503, "too many connections; try again soon");
+        http_conn_stay(&socket->conn, 503, HTTP_TOO_MANY);
         next = socket_move_bytes(socket);
     }
     switch (next) {
@@ -450,6 +459,7 @@ struct http_socket *http_socket_open(struct http_server *server, int number,
 
     socket->server = server;
     socket->number = number;
+    socket->opened_ms = server->http->now_ms;
     buffer_init(&socket->stalled, HTTP_READ_BYTES);
     http_conn_init(&socket->conn, server->http, from);
     socket->conn.has_socket = true;

@@ -17,6 +17,7 @@ struct http_socket {
     struct http_conn conn;
     struct loop_fd fd;
     int number;
+    uint64_t opened_ms;
     /* A trusted proxy has connected, so the first bytes may be a PROXY header. */
     bool may_be_named;
     struct tls *tls;       /* NULL if the connection is not encrypted */

@@ -27,6 +27,7 @@ struct http_address {
     uint64_t hash;
     struct addr addr;
     size_t count;
+    size_t spare_count; /* included in `count` */
     atomic_size_t stream_count;
     atomic_bool
         is_proxy; /* its connections come from many clients, so it has no limit of its own */
@@ -49,8 +50,9 @@ struct http_team {
     uint8_t hash_key[HASH_SHORT_KEY_BYTES];
     pthread_mutex_t lock; /* protects the fields below; locked when a connection opens or closes */
     struct table by_address;
-    /* Connections, except those that stay open only until the client has read everything. */
+    /* Connections, except spare ones and those that only wait for the client to read everything. */
     size_t count;
+    size_t spare_count;
     size_t socket_count; /* number of connections, including lingering ones */
     size_t size;
     struct http_seat seats[];
@@ -168,7 +170,7 @@ struct http_address *http_team_enter(struct http_team *team, const struct addr *
     size_t reserve = streams < 2 * HTTP_RESERVE(limit) ? streams : 2 * HTTP_RESERVE(limit);
     if (http_team_trusts(team, addr))
         address->is_proxy = true;
-    if (address->count >= limit + reserve && !http_team_trusts(team, addr))
+    if (address->count - address->spare_count >= limit + reserve && !http_team_trusts(team, addr))
         *over = OVER_ADDRESS;
     else
         *over = team->count >= team->connections_max ? OVER_ALL : OVER_NONE;
@@ -217,6 +219,53 @@ void http_team_leave(struct http_team *team, struct http_address *address, bool 
         mem_free(address);
     }
     pthread_mutex_unlock(&team->lock);
+}
+
+/* If file descriptors are scarce, half of those that are left stay free for refusing clients. */
+static size_t team_spare_max(const struct http_team *team)
+{
+    size_t sockets = team->capacity.sockets, limit = team->connections_max;
+    size_t affordable = sockets > limit ? (sockets - limit) / 2 : 0;
+
+    return HTTP_SPARE(limit) < affordable ? HTTP_SPARE(limit) : affordable;
+}
+
+static size_t address_spare_max(const struct http_team *team, const struct http_address *address)
+{
+    return address->is_proxy ? team_spare_max(team) : HTTP_SPARE(team->connections_per_address_max);
+}
+
+bool http_team_take_spare(struct http_team *team, struct http_address *address)
+{
+    pthread_mutex_lock(&team->lock);
+    bool is_free = team->spare_count < team_spare_max(team) &&
+                   address->spare_count < address_spare_max(team, address);
+    if (is_free) {
+        team->count--;
+        team->spare_count++;
+        address->spare_count++;
+    }
+    pthread_mutex_unlock(&team->lock);
+    return is_free;
+}
+
+void http_team_return_spare(struct http_team *team, struct http_address *address)
+{
+    pthread_mutex_lock(&team->lock);
+    assert(team->spare_count > 0 && address->spare_count > 0);
+    team->count++;
+    team->spare_count--;
+    address->spare_count--;
+    pthread_mutex_unlock(&team->lock);
+}
+
+bool http_team_is_low_on_spares(struct http_team *team, const struct http_address *address)
+{
+    pthread_mutex_lock(&team->lock);
+    bool is_low = 4 * team->spare_count > 3 * team_spare_max(team) ||
+                  4 * address->spare_count > 3 * address_spare_max(team, address);
+    pthread_mutex_unlock(&team->lock);
+    return is_low;
 }
 
 void http_team_count_stream(struct http_address *address, bool is_opened)

@@ -73,6 +73,13 @@ bool http_team_may_accept(struct http_team *);
  * no longer counts towards the maximum number of connections. */
 void http_team_linger(struct http_team *);
 void http_team_leave(struct http_team *, struct http_address *, bool was_lingering);
+/* Counts an open connection as a spare one (HTTP_SPARE), and no longer towards the limits. Returns
+ * false if the node or the address has no spare connection left. */
+bool http_team_take_spare(struct http_team *, struct http_address *);
+/* Undoes http_team_take_spare. Call this before http_team_linger or http_team_leave. */
+void http_team_return_spare(struct http_team *, struct http_address *);
+/* Returns true if less than a quarter of the node's or the address's spare connections is free. */
+bool http_team_is_low_on_spares(struct http_team *, const struct http_address *);
 /* Counts a stream of this address as opened or closed. `address` may be NULL, here and below. */
 void http_team_count_stream(struct http_address *, bool is_opened);
 /* Returns true if the address may open another stream, within its limit or its reserve. */

@@ -117,6 +117,12 @@
  * connection, up to twice this number. Half of those may be streams other than watches, so that its
  * services can still open a WebSocket, and the rest is for requests. */
 #define HTTP_RESERVE(per_address) ((per_address) / 8 > 8 ? (per_address) / 8 : 8)
+/* Spare connections beyond a limit on connections, for requests that must succeed in an overload
+ * (node/registry/api/overload.c). Each is short-lived, so a few serve many clients. */
+#define HTTP_SPARE(limit) ((limit) / 8)
+/* Time limit for a request to begin on a spare connection, including a TLS handshake. */
+#define HTTP_SPARE_MS 2000
+#define HTTP_TOO_MANY "too many connections; try again soon"
 /* Maximum number of connections to accept per loop iteration. The limit leaves time for existing
  * connections. */
 #define HTTP_ACCEPTS_PER_TURN 64

@@ -16,6 +16,7 @@
 #include "node/registry/api/json_body.h"
 #include "node/registry/api/link_page.h"
 #include "node/registry/api/origin.h"
+#include "node/registry/api/overload.h"
 #include "node/registry/api/presync_request.h"
 #include "node/registry/api/visitor.h"
 
@@ -480,6 +481,13 @@ static bool route_identify(struct api *api, const struct route *route, struct ht
     return true;
 }
 
+/* Returns true for the routes that an overloaded node may still serve (overload.c). */
+static bool route_is_vital(const struct route *route)
+{
+    return route->answer == api_ready || route->answer == api_legacy_health ||
+           route->answer == api_legacy_heartbeat || route->answer == api_v1_heartbeat;
+}
+
 static void route_call(struct api *api, const struct route *route, struct http_request *request,
                        struct http_exchange *exchange, struct span id)
 {
@@ -501,6 +509,8 @@ static void route_call(struct api *api, const struct route *route, struct http_r
         path_take_token(request, &call.path);
     }
     if (route->addon != NULL && addon_refuse_if_off(api, exchange, route->addon))
+        return;
+    if (!route_is_vital(route) && !overload_admit(api, exchange, WORK_OTHER))
         return;
     if (route_identify(api, route, request, &call) &&
         (!(route->is & PASSES_ON) || caller_may_pass_on(api, &call)) &&

@@ -493,7 +493,9 @@ const struct option options[] = {
      UNSET("auto", trusted_count),
      .expected = "up to 256 addresses or networks, such as 10.0.0.0/8", .is_list = true,
      .set = set_trust_proxy},
-    {NULL, "http-connections", "N", "The maximum number of open client connections.",
+    {NULL, "http-connections", "N",
+     "The maximum number of open client connections. An overloaded node accepts an eighth more, "
+     "for readiness checks and heartbeats.",
      NUMBER(http_connections_max, 1, 1000000, 4096)},
     {NULL, "http-connections-per-address", "N",
      "The maximum number of open connections from one address.",

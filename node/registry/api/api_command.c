@@ -9,6 +9,7 @@
 #include "node/cluster/view/peer_json.h"
 #include "node/registry/api/api_answer.h"
 #include "node/registry/api/confirmation.h"
+#include "node/registry/api/overload.h"
 #include "node/registry/api/presync_request.h"
 #include "node/registry/api/visitor.h"
 
@@ -115,6 +116,9 @@ static struct gossip_command *command_begin(struct api *api, struct http_exchang
     struct pending *pending = pending_of(exchange);
 
     (void)pending_name(exchange, route, name);
+    pending->is_renewal = route == ROUTE_HEARTBEAT && view_is_home_of(&api->view, name);
+    if (!overload_admit(api, exchange, pending->is_renewal ? WORK_RENEWAL : WORK_OTHER))
+        return NULL;
     if (!waiting_has_room(&api->waiting, command) ||
         !waiting_add(&api->waiting, exchange, api->http.now_ms)) {
         answer_busy(api, exchange);

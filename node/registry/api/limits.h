@@ -48,6 +48,8 @@
 /* --- Requests in progress --- */
 
 #define WAITING_MAX 8192 /* maximum number of waiting requests; twice BRIDGE_COMMANDS_MAX */
+/* Further places, only for heartbeats of this node's own peers (overload.c). */
+#define WAITING_RENEWALS_MAX 2048
 /* Maximum number of commands in the gossip thread's queue, about 10 ms of work. That queue is first
  * come, first served, so all other commands wait in a separate queue that alternates between
  * clients (waiting.h). */

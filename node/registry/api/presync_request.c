@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "node/registry/api/api_answer.h"
 #include "node/registry/api/api_command.h"
+#include "node/registry/api/overload.h"
 #include "node/system/clock.h"
 
 /* A copy of a request, including everything it points to. */
@@ -68,6 +69,8 @@ bool presync_request_wait(struct api *api, const struct api_call *call,
 {
     if (api->view.status.synced)
         return false;
+    if (!overload_admit(api, call->exchange, WORK_OTHER))
+        return true;
     struct presync_request *presync = copy_of(call);
     presync->answer = answer;
     if (!waiting_add_presync(&api->waiting, call->exchange, presync, api->http.now_ms)) {

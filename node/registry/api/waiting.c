@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "node/cluster/bridge/bridge.h"
+#include "node/http/http_conn.h"
 #include "node/registry/api/api.h"
 #include "node/registry/api/presync_request.h"
 #include "node/system/log.h"
@@ -71,9 +72,10 @@ bool waiting_add(struct waiting *waiting, struct http_exchange *exchange, uint64
 {
     struct pending *pending = pending_of(exchange);
     struct http_client *client = http_exchange_client(exchange);
+    size_t max = WAITING_MAX + (pending->is_renewal ? WAITING_RENEWALS_MAX : 0);
 
     assert(exchange->state == EXCHANGE_OPEN && pending->cancel == NULL);
-    if (client->other_count + waiting->by_number.count >= WAITING_MAX)
+    if (client->other_count + waiting->by_number.count >= max)
         return false;
     client->other_count++;
     pending_begin(exchange, waiting_cancel, NULL);
@@ -93,6 +95,21 @@ bool waiting_has_room(const struct waiting *waiting, const struct gossip_command
     return waiting->text_bytes + bridge_command_text_bytes(command) <= BRIDGE_LETTERS_BYTES_MAX;
 }
 
+/* Chooses the queue for a request's command. Renewals have their own, so that they do not wait for
+ * the other commands of a load balancer. The commands of one connection must stay in order, so they
+ * share a queue: a pipelined request follows the earlier ones, and a WebSocket always uses one. */
+static struct fair_owner *command_queue_of(struct http_exchange *exchange)
+{
+    struct http_client *client = http_exchange_client(exchange);
+
+    if (exchange->conn->last != exchange)
+        return &client->others;
+    for (struct http_exchange *one = exchange->conn->first; one != exchange; one = one->next)
+        if (waiting_has(one) && pending_of(one)->turn.owner != NULL)
+            return pending_of(one)->turn.owner;
+    return pending_of(exchange)->is_renewal ? &client->renewals : &client->others;
+}
+
 void waiting_enqueue(struct waiting *waiting, struct http_exchange *exchange,
                      struct gossip_command *command)
 {
@@ -101,17 +118,18 @@ void waiting_enqueue(struct waiting *waiting, struct http_exchange *exchange,
     assert(pending->cancel == waiting_cancel && pending->command == NULL);
     pending->command = command;
     waiting->text_bytes += bridge_command_text_bytes(command);
-    fair_queue_add(&waiting->unsent, &http_exchange_client(exchange)->others, &pending->turn);
+    fair_queue_add(&waiting->unsent, command_queue_of(exchange), &pending->turn);
 }
 
 /* Counts the command towards its client's window (COMMANDS_WINDOW). Returns false if it must wait.
- */
+ * A renewal is exempt, because the core replies to it immediately. */
 static bool window_admit(struct pending *pending, uint64_t now_ms)
 {
     struct http_client *client = http_exchange_client(pending_exchange(pending));
     const struct gossip_command *command = pending->command;
 
-    if (command == NULL || (command->kind != GOSSIP_REGISTER && command->kind != GOSSIP_TELL_HOME))
+    if (command == NULL || pending->is_renewal ||
+        (command->kind != GOSSIP_REGISTER && command->kind != GOSSIP_TELL_HOME))
         return true;
     if (client->excess_ms != now_ms) {
         client->excess_ms = now_ms;
@@ -133,14 +151,14 @@ static struct pending *unsent_next(struct waiting *waiting, uint64_t now_ms)
     const struct fair_work *first = NULL;
 
     for (;;) {
+        struct fair_owner *queue = TAILQ_FIRST(&waiting->unsent.owners);
         struct fair_work *next = fair_queue_next(&waiting->unsent);
         struct pending *pending =
             (struct pending *)(void *)((char *)next - offsetof(struct pending, turn));
 
         if (window_admit(pending, now_ms))
             return pending;
-        fair_queue_add_behind(&waiting->unsent,
-                              &http_exchange_client(pending_exchange(pending))->others, next, 0);
+        fair_queue_add_behind(&waiting->unsent, queue, next, 0);
         if (next == first)
             return NULL;
         if (first == NULL)

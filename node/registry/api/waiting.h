@@ -70,6 +70,7 @@ struct pending {
     char peer_id[PEER_ID_MAX_BYTES];
     bool has_shown_token, has_access_token, has_wait, is_websocket;
     bool warns_of_maintenance; /* a client's registration that does not ask for maintenance */
+    bool is_renewal;           /* a heartbeat for a lease that this node holds (overload.c) */
     bool is_in_window;         /* counted in http_client.sent_count */
     bool is_listed_removal;    /* an administrator may deregister the peer, and it is listed */
     /* The lease token to return to the client; only for ROUTE_V1_REGISTER. */
@@ -134,7 +135,7 @@ void waiting_init(struct waiting *);
 void waiting_free(struct waiting *);
 /* Makes a request wait for a reply and gives it a number and a deadline. Returns false if too many
  * requests are waiting. A client may not have more waiting requests than there are free slots, so a
- * single client can use only half of the slots. */
+ * single client can use only half of the slots. Set pending.is_renewal first. */
 bool waiting_add(struct waiting *, struct http_exchange *, uint64_t now_ms);
 /* Returns true if the request waits for a reply, or for the first sync. */
 bool waiting_has(struct http_exchange *);
