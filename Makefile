@@ -309,7 +309,7 @@ screenshots: packages # of a running cluster: `make run`, or NODES="URL..."
 # Benchmark programs. BENCH_LOADS are load generators, which do not use our libraries. BENCH_CORES
 # are linked with the node's libraries.
 BENCH_LOADS := $(patsubst %,$(BUILD)/tests/bench/%, \
-    asker bare_sender groups handshakes messages watchers)
+    asker bare_sender groups handshakes messages visitors watchers)
 BENCH_CORES := $(patsubst %,$(BUILD)/tests/bench/%, bare_server homes large_texts write_costs)
 $(BENCH_LOADS): %: %.o $(BUILD)/tests/bench/net.o
 $(BENCH_CORES): %: %.o $(call archives,$(USES_node))
@@ -393,6 +393,7 @@ help:
 	@echo 'bench           run all benchmarks; run one with bench-reads, bench-writes, bench-size,'
 	@echo '                bench-joining, bench-spreading, bench-detection, bench-cost, and so on'
 	@echo 'bench-traffic   measure wrong answers during ordinary faults, next to Consul (as root)'
+	@echo 'bench-visitors  measure a public site with up to 100,000 visitors during faults (as root)'
 	@echo 'bench-catalogue measure the CPU time that readers of the catalogue cost, next to Consul'
 	@echo 'bench-quick     compare Aurora with Consul (about two minutes)'
 	@echo 'bench-page      measure and rewrite all tables of the performance page (ONLY=PART)'

@@ -35,6 +35,8 @@ after
 """
 SHARES = "| failed | lower | 1 of 1,000 | Consul | 4 of 2,000 | 0.5 |"
 # Replaces tests/bench/run, and fails for one part.
+QUOTED = ("A <!-- figure some-part: p99 -->{}<!-- end -->, "
+          "b <!-- figure shares: size -->{}<!-- end -->.")  # fmt: skip
 RUN = """#!/bin/sh
 test "$1" != some-part && cp "$BUILD/next-$1.json" "$BUILD/bench-$1.json"
 """
@@ -49,6 +51,7 @@ def written(tmp_path: pathlib.Path, *words: str, status: int = 0) -> str:
     page, bench = tmp_path / "docs/reference/performance.md", tmp_path / "tests" / "bench"
     page.parent.mkdir(parents=True)
     page.write_text(PAGE)
+    page.with_name("node.md").write_text(QUOTED.format(1, 2))
     shutil.copytree(BENCH, bench)
     (bench / "run").write_text(RUN)
     machine = {"cpu": "A CPU", "cores": 2, "date": "2026-12-21T12:00:00+00:00"}
@@ -96,6 +99,11 @@ def test_only_the_tables_that_are_named_are_written(tmp_path: pathlib.Path) -> N
     page = written(tmp_path, "some-part")
     assert "| old |" not in page
     assert SHARES not in page
+
+
+def test_quoted_figures_are_updated_with_their_table(tmp_path: pathlib.Path) -> None:
+    written(tmp_path, "some-part")
+    assert (tmp_path / "docs/reference/node.md").read_text() == QUOTED.format("82,800", 2)
 
 
 def test_a_failed_measurement_keeps_its_table_and_stops_no_other(tmp_path: pathlib.Path) -> None:
