@@ -26,6 +26,8 @@
  * would block this node for seconds, and others would suspect it. */
 #define REISSUE_STEP_COUNT 64
 #define REISSUE_PAUSE_MS   1
+/* Longest rest after a step. A longer step was interrupted, for example by a frozen process. */
+#define REST_MAX_MS 100
 /* A peer that stays listed as an orphan for this long can wait. Signing 500,000 takes less. */
 #define ORPHAN_SAFE_MS 30000
 /* Maximum number of earlier epochs in a snapshot. There is more than one if the node restarted
@@ -59,6 +61,8 @@ struct restored {
     struct blob **deletions; /* owned; signed after the leases */
     size_t deletion_count;
     int64_t since_ms; /* when the leases were restored; they do not expire while they wait here */
+    uint64_t step_ms; /* when the last step began, or 0 if a rest has followed it */
+    uint64_t packets_in; /* stats.packets_in at that time */
     struct earlier_epoch lives[EPOCHS_KNOWN_MAX];
     size_t next_life; /* index in `lives` of the entry to overwrite next */
 };
@@ -341,10 +345,24 @@ static void say_whole(struct gossip *g)
     event_status_soon(g);
 }
 
+/* If packets have arrived during the last step, rests for as long as that step took, and returns
+ * true. With a fixed pause, a slow CPU would leave probes and forwarded heartbeats unread. */
+static bool begins_rest(struct gossip *g, struct restored *restored)
+{
+    uint64_t now_ms = g->now.mono_ms, took_ms = now_ms - restored->step_ms;
+    bool must_rest = restored->step_ms != 0 && g->stats.packets_in != restored->packets_in;
+    restored->packets_in = g->stats.packets_in;
+    restored->step_ms = must_rest ? 0 : now_ms;
+    if (must_rest)
+        timer_set(&g->timers, &g->leases->batch_timer, TIMER_BATCH,
+                  now_ms + (took_ms < REST_MAX_MS ? took_ms : REST_MAX_MS));
+    return must_rest;
+}
+
 void reissue_step(struct gossip *g)
 {
     struct restored *restored = g->leases->restored;
-    if (restored == NULL || !g->sync->is_first_done)
+    if (restored == NULL || !g->sync->is_first_done || begins_rest(g, restored))
         return;
     batch_flush(g);
     for (int i = 0; i < REISSUE_STEP_COUNT && restored->count > 0; i++) {

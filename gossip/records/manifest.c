@@ -39,6 +39,9 @@
 /* The pause during bulk pulls, which need the same thread. Verification does not stop altogether,
  * because a malicious home could keep a pull going forever. */
 #define VERIFY_PAUSE_BUSY_MS 50
+/* A timer that fires late shows that the thread has no time to spare. Each millisecond of delay
+ * adds this many to the next pause, up to VERIFY_PAUSE_BUSY_MS. */
+#define VERIFY_BACKOFF 16
 
 static_assert(MANIFEST_RANGES * HASH_BYTES + SIGN_BYTES + 20 <= MESSAGE_MAX_BYTES,
               "hashes and signature fit a packet, with their headers and the request");
@@ -241,10 +244,13 @@ static struct log *covered_next(struct gossip *g)
 
 void manifest_on_timer(struct gossip *g)
 {
+    uint64_t late_ms = g->now.mono_ms - g->puller->covered_timer.at_ms;
     struct log *log = covered_next(g);
     if (log == NULL)
         return;
     verify_some(g, log);
-    uint64_t pause_ms = g->puller->bulk_count > 0 ? VERIFY_PAUSE_BUSY_MS : VERIFY_PAUSE_MS;
+    uint64_t pause_ms = VERIFY_PAUSE_MS + VERIFY_BACKOFF * late_ms;
+    if (g->puller->bulk_count > 0 || pause_ms > VERIFY_PAUSE_BUSY_MS)
+        pause_ms = VERIFY_PAUSE_BUSY_MS;
     timer_set(&g->timers, &g->puller->covered_timer, TIMER_COVERED, g->now.mono_ms + pause_ms);
 }

@@ -39,6 +39,7 @@
 #define ELSEWHERE_MS          5
 #define JITTER_PERCENT        20
 #define ATTEMPTS_MAX          10
+#define HOME_ATTEMPTS         4 /* retries before a bulk pull gives up on the home node */
 #define HELD_MS               10
 #define CROWDED_MS            5
 /* Assumed size of an operation. Used to estimate how much is missing. */
@@ -325,6 +326,9 @@ void pull_ask(struct gossip *g, struct pull *pull)
         pull_wait(g, pull, is_held ? HELD_MS : CROWDED_MS);
         return;
     }
+    /* A small window gets no manifests, so a busy node would have to verify every record. */
+    if (pull->manifest != NULL && pull->window_bytes <= SMALL_WINDOW_BYTES)
+        pull->window_bytes = 2 * SMALL_WINDOW_BYTES;
     g->stats.pulls += !pull->has_asked;
     pull->has_asked = true;
     pull->phase = PULL_ASKED;
@@ -373,7 +377,8 @@ static struct member *live_or_null(struct gossip *g, uint64_t tag)
 }
 
 /* Returns the member to ask after a failed request. If the first failure was a lost packet, this is
- * the same member again. */
+ * the same member again. A source of manifests gets more attempts, because its ranges cost far less
+ * to verify, and may only be waiting in our own socket. */
 static struct member *source_next(struct gossip *g, const struct pull *pull, bool is_lost)
 {
     struct member *same = live_or_null(g, pull->from);
@@ -381,7 +386,8 @@ static struct member *source_next(struct gossip *g, const struct pull *pull, boo
     struct member *home = live_or_null(g, pull->log->home);
     struct member *random = NULL;
     members_pick(g, &random, 1, pull->from);
-    if (pull->attempts <= 1 && is_lost && same != NULL)
+    uint32_t same_attempts = pull->manifest != NULL && same == home ? HOME_ATTEMPTS : 1;
+    if (pull->attempts <= same_attempts && is_lost && same != NULL)
         return same;
     if (pull->attempts <= 2 && shown != NULL && shown != same)
         return shown;

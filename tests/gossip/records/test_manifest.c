@@ -126,6 +126,19 @@ Test(manifest, ranges_that_may_contain_a_self_certifying_peer_are_recognised)
     cr_assert_not(statement_may_name_key(span_of_text(":")));
 }
 
+Test(manifest, pull_stays_with_the_home_node_after_several_timeouts)
+{
+    struct stage_list list;
+    stage_list_records(stage, &list, HOME, 0, 5);
+    send_manifest(HOME, &list, 1);
+    cast_forget(stage);
+    for (int ms = 0; ms < 60000 && cast_count(stage, WIRE_PULL) < 5; ms += 10)
+        cast_run(stage, 10);
+    cr_assert_eq(cast_count(stage, WIRE_PULL), 5);
+    cr_assert_eq(cast_heard_count(stage, HOME, WIRE_PULL), 4, "and then it tries another member");
+    cr_assert_gt(cast_message(stage, HOME, WIRE_PULL, 3).pull.window_bytes, SMALL_WINDOW_BYTES);
+}
+
 Test(manifest, each_signature_is_verified_later)
 {
     struct stage_list list;
