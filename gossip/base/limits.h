@@ -444,6 +444,9 @@ static_assert(LETTER_PART_BYTES + LETTER_OVERHEAD_MAX_BYTES <= MESSAGE_MAX_BYTES
 /* Flow control adjusts the number of batches in flight so that, under overload, a batch's
  * acknowledgement spends about this long in queues. Probes are delayed by the same amount. */
 #define FLOW_ANSWER_MS 50
+/* Flow control ignores a member for this long after each sign that it is catching up. Even a slow
+ * member requests the next window of a bulk pull within this time. */
+#define CATCHING_UP_MS 1000
 #define ANNOUNCE_COUNT 2
 /* Delay before announcing a log's new version, so that its operations can first reach the other
  * nodes by broadcast. */

@@ -289,6 +289,8 @@ void confirm_on_response(struct gossip *g, struct member *from, const struct wir
     uint64_t sent_ms = message->confirmed.request >> COUNTER_BITS;
     if (message->confirmed.is_shown && g->now.mono_ms - sent_ms <= confirm_timeout_ms(g, from) / 2)
         from->is_lagging = false;
+    if (!message->confirmed.is_shown)
+        member_note_catching_up(g, from);
     struct round *round = round_find(g, message->confirmed.request);
     for (size_t i = 0; round != NULL && i < round->asked_count; i++) {
         struct asked *asked = &round->asked[i];

@@ -417,6 +417,8 @@ void forward_on_timer(struct gossip *g, struct timer *timer)
     bool is_late = g->now.mono_ms >= forward_end_ms(g, forward);
     if (is_late && target != NULL && is_write(&forward->command))
         target->is_lagging = true;
+    else if (is_late && target != NULL && member_is_catching_up(g, target))
+        target->is_slow_to_start = true;
     if (is_late || target == NULL || !member_is_live(g, target) || route == ROUTE_LOCAL) {
         forward_end_here(g, forward);
         return;
@@ -425,6 +427,19 @@ void forward_on_timer(struct gossip *g, struct timer *timer)
     if (target->life->epoch != forward->command.target_epoch)
         command_sign(g, forward, target);
     forward_send(g, forward, target);
+}
+
+/* Returns true if the peer's home node is unlikely to execute the command in time. If it is slow to
+ * start, the heartbeats for its old records would also delay it further. */
+static bool skips_home(const struct gossip *g, const struct command *command,
+                       const struct peer *peer, const struct member *home)
+{
+    if (!peer_is_visible(g, peer))
+        return false;
+    if (is_write(command))
+        return home->is_lagging;
+    return !command->is_farewell && home->is_slow_to_start && member_is_catching_up(g, home) &&
+           log_is_ended(entry_log(g, peer_winner(g, peer)));
 }
 
 /* Sends the command to the peer's home node, or carries it out here. */
@@ -441,8 +456,7 @@ static void forward_route(struct gossip *g, struct forward *forward, enum gossip
         forward_look_up(g, forward);
     } else if (forward->is_lookup_only) {
         forward_fail(g, forward, RESULT_OK);
-    } else if (route != ROUTE_FORWARD ||
-               (is_write(&forward->command) && home->is_lagging && peer_is_visible(g, peer))) {
+    } else if (route != ROUTE_FORWARD || skips_home(g, &forward->command, peer, home)) {
         forward_end_here(g, forward);
     } else {
         if (forward->command.kind == COMMAND_DEREGISTER ||

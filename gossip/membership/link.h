@@ -64,6 +64,7 @@ struct link {
     /* Number of broadcast packets that the member has not acknowledged. Excludes packets that were
      * resent to a different member instead. */
     uint32_t hops_open;
+    uint64_t catching_up_until_ms; /* see member_is_catching_up */
 };
 
 /* Creates the link of a member that has none. Callers usually want link_of(). */

@@ -184,6 +184,17 @@ bool member_is_prompt(const struct gossip *g, const struct member *member)
     return member_is_live(g, member) && !is_silent;
 }
 
+bool member_is_catching_up(const struct gossip *g, const struct member *member)
+{
+    return member->life->whole_at == WHOLE_LATER ||
+           (member->link != NULL && g->now.mono_ms < member->link->catching_up_until_ms);
+}
+
+void member_note_catching_up(struct gossip *g, struct member *member)
+{
+    link_of(g, member)->catching_up_until_ms = g->now.mono_ms + CATCHING_UP_MS;
+}
+
 bool member_is_near(const struct gossip *g, const struct member *member)
 {
     return member->link == NULL || member->link->rtt_least_us < FAR_MS * 1000 ||
@@ -463,7 +474,7 @@ bool member_renew(struct gossip *g, struct member *member, struct life *life)
     }
     if (is_new_life) {
         struct addr listed = life_address(life, &g->config);
-        member->knows_our_life = false;
+        member->knows_our_life = member->is_slow_to_start = false;
         if (member->link != NULL)
             link_restart(member->link, &listed);
     }

@@ -75,6 +75,9 @@ struct member {
     bool is_dismissed : 1;  /* forgotten, except for its logs (members_dismiss) */
     bool is_lagging : 1;    /* writes do not wait for the member, as it was too slow (confirm.h) */
     bool has_sent_logs : 1; /* the member has sent its incomplete list of logs (sync_first.c) */
+    /* True if, in its current epoch, a forwarded heartbeat has timed out while the member was
+     * catching up (forward.c). */
+    bool is_slow_to_start : 1;
 };
 
 struct members {
@@ -155,6 +158,11 @@ bool members_has_old(const struct members *);
 bool member_is_live(const struct gossip *, const struct member *);
 /* Returns true if the member is live and acknowledges broadcast packets (see HOP_SILENCE_MS). */
 bool member_is_prompt(const struct gossip *, const struct member *);
+/* Returns true if the member is reissuing its leases after a restart, or if
+ * member_note_catching_up was called for it within CATCHING_UP_MS. */
+bool member_is_catching_up(const struct gossip *, const struct member *);
+/* Call this when a message shows that the member is in its first sync or in a bulk pull. */
+void member_note_catching_up(struct gossip *, struct member *);
 /* Returns true if the member is in our region: it is in the same zone, or has once answered within
  * FAR_MS. The zone counts because a busy member also answers slowly, even if it is nearby. */
 bool member_is_near(const struct gossip *, const struct member *);

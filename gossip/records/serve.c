@@ -140,6 +140,7 @@ void serve_pull(struct gossip *g, struct member *from, const struct wire_message
     if (window_bytes > SMALL_WINDOW_BYTES) {
         if (!probes_may_answer(g, from))
             return;
+        member_note_catching_up(g, from);
         slot = serving_slot(g, from->life->tag, message->pull.request);
         if (slot == NULL) {
             send_nothing(g, from, message, 0);

@@ -22,6 +22,7 @@
 #include "gossip/records/logs.h"
 #include "gossip/records/operation.h"
 #include "gossip/records/pull.h"
+#include "gossip/records/sync.h"
 #include "gossip/spread/arc.h"
 #include "gossip/spread/dedup.h"
 #include "gossip/spread/payload.h"
@@ -208,10 +209,11 @@ static void hop_send(struct gossip *g, struct hop *hop, struct member *to)
         hop_look_in(g, hop, g->policy.load->response_wait_ms);
         return;
     }
-    /* Set a short timer if possible: acknowledgements of later packets may reveal a loss early. */
-    bool is_soon = link->rtt_us != 0 && !is_urgent(hop);
-    hop_look_in(g, hop,
-                is_soon ? 2 + 2 * link->rtt_us / 1000 : link_answer_ms(g, to, HOP_TIMEOUT_MIN_MS));
+    /* Set a short timer if possible: acknowledgements of later packets may reveal a loss early.
+     * After an overload, the round-trip time can be seconds, and would not give a short one. */
+    uint64_t soon_ms = 2 + 2 * link->rtt_us / 1000;
+    bool is_soon = link->rtt_us != 0 && !is_urgent(hop) && soon_ms < HOP_TIMEOUT_MAX_MS;
+    hop_look_in(g, hop, is_soon ? soon_ms : link_answer_ms(g, to, HOP_TIMEOUT_MIN_MS));
 }
 
 /* Returns true if so many members are SUSPECT that there is probably a partition. A few SUSPECT
@@ -249,7 +251,8 @@ static void hop_begin(struct gossip *g, struct payload *payload, struct arc arc,
     hop->arc = arc;
     hop->token = prng_next(&g->prng) / TOKEN_ATTEMPTS * TOKEN_ATTEMPTS;
     hop->first_ms = g->now.mono_ms;
-    hop->is_on_way = payload->flow_number != 0;
+    /* A member that is catching up responds late, however little we send. */
+    hop->is_on_way = payload->flow_number != 0 && !member_is_catching_up(g, to);
     payload->on_way += hop->is_on_way;
     struct hop **list = hop_list(g, hop->token);
     hop->next = *list;
@@ -451,6 +454,12 @@ static bool batch_take(struct gossip *g, struct member *from, struct log *log,
     return false;
 }
 
+/* Returns true if a pull will fetch the batches for which the log has no room. */
+static bool is_catching_up(const struct gossip *g, const struct log *log)
+{
+    return !g->sync->is_first_done || (log->pull != NULL && log->pull->kind != PULL_GAP);
+}
+
 /* A batch from an unknown node or epoch is not acknowledged, so that its sender tries another
  * member. We then compare member tables with the sender to see what we are missing. */
 void spread_on_batch(struct gossip *g, struct member *from, const struct wire_message *message)
@@ -467,15 +476,23 @@ void spread_on_batch(struct gossip *g, struct member *from, const struct wire_me
     bool is_taken, extends_proof = log_is_proved(log) && log->applied == batch->v0;
     if (!batch_take(g, from, log, batch, &is_taken))
         return;
+    struct arc arc = {message->spread.arc_low, message->spread.arc_high}, parts[SPREAD_PIECES_MAX];
+    bool is_pulled = !is_taken && is_catching_up(g, log);
+    if (is_pulled)
+        pull_gap(g, log, from, batch->v1);
+    /* Verifying a batch that is neither kept nor forwarded would only slow down the pull. */
+    if (is_pulled && arc_split(g, arc, parts) == 0) {
+        acknowledge(g, from, message->spread.token);
+        return;
+    }
     struct payload *payload = payload_new(&batch->statements, batch);
     payload_attach(payload, head_on_attached(g, log, batch, message->spread.head, extends_proof));
     g->spread->busy_until_ms = g->now.mono_ms + COMPARE_AFTER_CHANGE_MS - COMPARE_INTERVAL_MS;
-    struct arc arc = {message->spread.arc_low, message->spread.arc_high};
     bool is_ours = !dedup_has(&g->spread->handled, payload->key, arc);
     if (!is_ours || batch_is_signed(g, log, batch)) {
-        /* Acknowledge a new batch only if there was room for it. Without an acknowledgement, its
-         * origin slows down and resends it later. */
-        if (is_taken || !is_ours)
+        /* Acknowledge a new batch only if it was kept or will be pulled. Without an
+         * acknowledgement, its origin slows down and resends it later. */
+        if (is_taken || is_pulled || !is_ours)
             acknowledge(g, from, message->spread.token);
         payload_pass_on(g, payload, arc);
     }

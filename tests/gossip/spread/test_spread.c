@@ -4,6 +4,7 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
+#include "gossip/spread/spread.h"
 #include "tests/gossip/stage.h"
 #include "tests/scenario/scene.h"
 
@@ -207,4 +208,126 @@ Test(spread, what_does_not_fit_the_next_packet_is_not_passed_on)
     cr_assert_eq(cast_state(stage, 1), MEMBER_LEFT, "it is true all the same");
     cr_assert_eq(cast_count(stage, WIRE_SPREAD_NEWS), 0);
     cr_assert_gt(stage->core->stats.drops[DROP_LIMIT], 0);
+}
+
+/* --- Members that are catching up --- */
+
+/* Leaves out version 1 of actor 0's log, and fills the buffer with the following ones. Returns the
+ * last version that was sent. */
+static uint64_t fill_reorder_buffer(struct cast *stage)
+{
+    for (uint64_t v0 = 1; v0 <= REORDER_BATCHES_MAX; v0++)
+        spread_copy(stage, v0, v0 + 1, v0, 0);
+    cast_forget(stage);
+    return REORDER_BATCHES_MAX + 1;
+}
+
+Test(spread, batch_without_room_is_not_acknowledged)
+{
+    struct cast *stage = stage_new(true);
+    uint64_t last = fill_reorder_buffer(stage);
+    spread_copy(stage, last, last + 1, last, 0);
+    cr_assert_eq(cast_count(stage, WIRE_HOP_ACKS), 0);
+}
+
+Test(spread, batch_without_room_is_acknowledged_during_a_bulk_pull)
+{
+    struct cast *stage = stage_new(true);
+    stage_announce(stage, 0, 0, 10000);
+    cast_run(stage, GAP_ANNOUNCED_MS + 1);
+    uint64_t last = fill_reorder_buffer(stage);
+    spread_copy(stage, last, last + 1, last, 1);
+    cr_assert_eq(cast_count(stage, WIRE_SPREAD_BATCH), 0, "a forged batch is still not forwarded");
+    spread_copy(stage, last, last + 1, last, 0);
+    cr_assert_eq(cast_count(stage, WIRE_HOP_ACKS), 1);
+}
+
+Test(spread, starting_node_does_not_verify_a_batch_that_it_neither_keeps_nor_forwards)
+{
+    struct cast *stage = stage_new(false);
+    uint64_t last = fill_reorder_buffer(stage), tag = stage->core->tag;
+    uint64_t verified = stage->core->stats.signatures_verified;
+    struct stage_list list;
+    struct wire_message message = {.type = WIRE_SPREAD_BATCH,
+                                   .spread = {.token = last, .arc_low = tag, .arc_high = tag + 1}};
+    stage_list_records(stage, &list, 0, last, last + 1);
+    message.spread.batch = stage_batch(stage, 0, last, last + 1, last + 1, &list);
+    cr_assert_eq(cast_say(stage, 1, &message), DROP_NONE);
+    cr_assert_eq(cast_count(stage, WIRE_HOP_ACKS), 1);
+    cr_assert_eq(stage->core->stats.signatures_verified, verified);
+    cr_assert_eq(log_target(stage_log(stage, 0)), last + 1, "the pull must fetch it");
+}
+
+static struct cast *one_member(void)
+{
+    struct cast *cast = cast_new(NULL, 1, 1);
+    link_of(cast->core, cast_member(cast, 0))->is_verified = true;
+    cast_answer_all(cast, true);
+    return cast;
+}
+
+static void spread_own_batch(struct cast *cast, uint64_t v0)
+{
+    struct stage_list list;
+    stage_list_records(cast, &list, 0, v0, v0 + 1);
+    struct wire_batch batch = stage_batch(cast, 0, v0, v0 + 1, v0 + 1, &list);
+    batch.home = cast->core->tag;
+    spread_batch(cast->core, &batch);
+    cast_drain(cast);
+}
+
+/* Returns true if flow control stops the core's batches while the member acknowledges none. */
+static bool is_paced(struct cast *cast)
+{
+    for (int i = 0; i < FLOW_BATCHES_MAX && spread_has_room(cast->core); i++)
+        spread_own_batch(cast, cast->core->stats.batches_made);
+    return !spread_has_room(cast->core);
+}
+
+Test(spread, member_that_reissues_its_leases_does_not_pace_writes)
+{
+    struct cast *cast = one_member();
+    cast_member(cast, 0)->life->whole_at = WHOLE_LATER;
+    cr_assert_not(is_paced(cast));
+    cast_member(cast, 0)->life->whole_at = 1;
+    cr_assert(is_paced(cast));
+}
+
+Test(spread, member_that_declines_a_confirmation_does_not_pace_writes_for_a_second)
+{
+    struct cast *cast = one_member();
+    cast_say(cast, 0, &(struct wire_message){.type = WIRE_CONFIRMED, .confirmed.request = 1});
+    cr_assert_not(is_paced(cast));
+    cast_run(cast, CATCHING_UP_MS);
+    cr_assert(is_paced(cast));
+}
+
+static bool is_paced_after_pull(uint64_t window_bytes)
+{
+    struct cast *cast = one_member();
+    cast_run(cast, 2000); /* only a member that has answered a probe gets a bulk pull served */
+    stage_fill(cast, 0, 0, 1);
+    cast_say(cast, 0,
+             &(struct wire_message){.type = WIRE_PULL,
+                                    .pull = {.request = 1,
+                                             .home = cast->actors[0].tag,
+                                             .epoch = STAGE_EPOCH,
+                                             .window_bytes = window_bytes}});
+    cr_assert_eq(cast_count(cast, WIRE_RANGE), 1);
+    return is_paced(cast);
+}
+
+Test(spread, member_in_a_bulk_pull_does_not_pace_writes)
+{
+    cr_assert(is_paced_after_pull(SMALL_WINDOW_BYTES));
+    cr_assert_not(is_paced_after_pull(BULK_WINDOW_BYTES));
+}
+
+Test(spread, lost_batch_is_resent_in_time_after_an_overload)
+{
+    struct cast *cast = one_member();
+    link_of(cast->core, cast_member(cast, 0))->rtt_us = 2000000;
+    spread_own_batch(cast, 0);
+    cast_run(cast, HOP_TIMEOUT_MAX_MS + 1);
+    cr_assert_geq(cast_count(cast, WIRE_SPREAD_BATCH), 2);
 }
