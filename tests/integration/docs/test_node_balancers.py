@@ -64,8 +64,8 @@ def stack(own_network: None) -> Iterator[contextlib.ExitStack]:  # noqa: F811
         yield made
 
 
-def start_backends(stack: contextlib.ExitStack) -> None:
-    server = stack.enter_context(Backend(("0.0.0.0", 4780), NamesItsHost))
+def start_backends(stack: contextlib.ExitStack, handler: type = NamesItsHost) -> None:
+    server = stack.enter_context(Backend(("0.0.0.0", 4780), handler))
     threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
     stack.callback(server.shutdown)
 
@@ -150,3 +150,20 @@ def test_surviving_node_holds_its_share_of_10000_pages(
         for page in pages:
             page.sendall(UPGRADE.format(token).encode())
         assert {page.recv(4096)[:12] for page in pages} == {b"HTTP/1.1 101"}, first
+
+
+def test_only_harmless_posts_are_repeated(stack: contextlib.ExitStack, tmp_path: Path) -> None:
+    received = []
+
+    class NeverResponds(NamesItsHost):
+        def do_POST(self) -> None:
+            received.append(self.path)
+            self.close_connection = True
+
+    start_backends(stack, NeverResponds)
+    start_haproxy(stack, tmp_path, PUBLIC_SITE)
+    for path in ("/dev/heartbeat", "/v1/ask"):
+        connection = connect(stack, 0)
+        connection.request("POST", path)
+        assert connection.getresponse().status == 502
+    assert received.count("/dev/heartbeat") > 1 and received.count("/v1/ask") == 1
