@@ -15,7 +15,7 @@ import subprocess
 from typing import Iterator, NamedTuple
 
 import manual
-from harness import NODE, Node, aurora, run, secret_file, wait_until
+from harness import NODE, Node, TimedOut, aurora, run, secret_file, wait_until
 from measure import cpu_seconds, helper
 from partitions import Network, private_network
 
@@ -187,11 +187,16 @@ class Site:
                 return found
             query["cursor"] = cursor[1].decode()
 
-    def restart(self, node: Node) -> None:
-        """Does what `systemctl restart` does. Returns when the new process has been started."""
+    def restart(self, node: Node, timeout_s: float) -> float:
+        """Does what `systemctl restart` does. Returns how long the new process has taken to become
+        ready, or `timeout_s`."""
         aurora("drain", "--data", node.data)
         node.stop(timeout_s=60)
         node.start(node.seeds, wait=False)
+        with contextlib.suppress(TimedOut):
+            wait_until(lambda: is_ready(node), timeout_s, "the restarted node is ready")
+        ready_s: float = time.monotonic() - node.spawned
+        return min(ready_s, timeout_s)
 
     def power_off(self, node: Node) -> None:
         """Drops the host's packets first, so that not even a TCP reset tells of its death."""

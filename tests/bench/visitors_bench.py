@@ -30,6 +30,7 @@ from table import row
 
 SIZES = "10000,30000,100000"
 PERIOD_S = 30
+RESTARTED = 1  # the index of the node
 PHASE_MAX_S = 120
 FILL_MAX_S = 300
 TICK_S = 0.25
@@ -63,7 +64,7 @@ class Phase:
         self.first: Totals = site.totals()
         self.last = self.first
         self.began_s = self.shown_s = self.audited_s = self.troubled_s = time.monotonic()
-        self.ready_s: Optional[float] = None  # how long a restarted node took
+        self.ready_s = 0.0  # how long a restarted node took
         self.cpu_s: list[dict[int, float]] = [{} for _ in site.nodes]  # by process ID
         self.usage: list[Usage] = []
         self.memory_mb = 0.0
@@ -127,11 +128,8 @@ class Phase:
             ready = [node for node in nodes if is_ready(node)]
             if was_acting or len(ready) < len(nodes):
                 self.troubled_s = time.monotonic()
-            for node in ready:
-                if node.spawned > self.began_s and self.ready_s is None and not was_acting:
-                    self.ready_s = time.monotonic() - node.spawned
             self.sample()
-            self.audit_next([] if was_acting else ready)
+            self.audit_next([one for one in ready if not was_acting or one is not nodes[RESTARTED]])
         self.sample(is_last=True)
         self.has_recovered = time.monotonic() >= self.troubled_s + quiet_s
         if self.has_recovered:
@@ -176,9 +174,10 @@ def play(site: Site, visitors: int, period_s: float) -> tuple[Phase, Phase, Phas
     progress(f"the load balancers use {proxies:.0f}% of a core, the generators {generators:.0f}%")
     restart = Phase(site, f"{visitors:,}, restart", period_s)
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
-        restarting = pool.submit(site.restart, site.nodes[1])
+        # This has its own thread, because an audit can take seconds, and would delay the result.
+        restarting = pool.submit(site.restart, site.nodes[RESTARTED], PHASE_MAX_S)
         restart.observe(site.nodes, period_s, lambda: not restarting.done())
-        restarting.result()
+        restart.ready_s = restarting.result()
     death = Phase(site, f"{visitors:,}, dead host", period_s)
     site.power_off(site.nodes[2])
     death.observe(site.nodes[:2], period_s, lambda: False)
@@ -192,7 +191,7 @@ def figures_of(steady: Phase, restart: Phase, death: Phase) -> Figures:
         "steady: CPU of the busiest node (% of a core)": steady.cpu_percent(PHASE_MAX_S),
         "steady: memory of the largest node (PSS, MB)": steady.memory_mb,
         "restart: failed requests": restart.failed(),
-        "restart: time until the node is ready (s)": restart.ready_s or PHASE_MAX_S,
+        "restart: time until the node is ready (s)": restart.ready_s,
         "restart: time until all is normal (s)": restart.normal_after_s(),
         "dead host: failed requests": death.failed(),
         "dead host: time until the last failed request (s)":
