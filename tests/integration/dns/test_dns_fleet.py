@@ -4,9 +4,9 @@
 from __future__ import annotations
 
 import contextlib
-import os
 import re
 import socket
+import threading
 from typing import Any, Iterator, List, Set
 
 import dns.flags
@@ -174,7 +174,7 @@ def test_rate_limit_truncates_only_for_other_hosts(
     server = Server(cluster, "--dns-rate-limit", limit, host="10.1.0.1")
     with own_loopback():
         run("nsenter", "-n", "-t", server.node.process.pid,
-            "ip", "link", "set", "other", "netns", os.getpid())  # fmt: skip
+            "ip", "link", "set", "other", "netns", threading.get_native_id())  # fmt: skip
         run("ip", "address", "add", "10.1.0.2/24", "dev", "other")
         run("ip", "link", "set", "other", "up")
         other = socket.socket(type=socket.SOCK_DGRAM)  # keeps its namespace alive
