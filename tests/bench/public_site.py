@@ -12,6 +12,7 @@ import re
 import shlex
 import socket
 import subprocess
+import time
 from typing import Iterator, NamedTuple
 
 import manual
