@@ -25,6 +25,9 @@
 #define INDEX_HASH_BITS    24
 #define INDEX_COUNTER_BITS 29
 #define INDEX_HASH_MASK    ((UINT64_C(1) << INDEX_HASH_BITS) - 1)
+/* Readers such as consul-template judge a `stale` list only by X-Consul-LastContact. An incomplete
+ * list is worse than an old one, so it gets the greatest age that any client can parse. */
+#define INCOMPLETE_AGE_MS INT32_MAX
 
 struct list_request {
     TAILQ_ENTRY(list_request) next;
@@ -140,12 +143,13 @@ static void request_respond(struct api *api, struct list_request *request, uint6
 {
     struct scan *scan = &blocking_of(api)->scan;
     struct http_exchange *exchange = request->exchange;
+    bool is_complete = api_has_all_peers(api);
     char headers[128];
 
     snprintf(headers, sizeof headers,
              "X-Consul-Index: %" PRIu64 "\r\nX-Consul-KnownLeader: %s\r\n"
-             "X-Consul-LastContact: 0\r\n",
-             index, api_has_all_peers(api) ? "true" : "false");
+             "X-Consul-LastContact: %d\r\n",
+             index, is_complete ? "true" : "false", is_complete ? 0 : INCOMPLETE_AGE_MS);
     buffer_free(&api->scratch);
     api->scratch = scan->body;
     buffer_init(&scan->body, 0);
