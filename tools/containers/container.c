@@ -48,6 +48,7 @@ void container_free(struct container_list *list, struct container *container)
     free(container->fault);
     free(container->peer_id);
     free(container->registration);
+    free(container->address);
     free(container->listed_id);
     free(container->probe_address);
     free(container);
@@ -248,17 +249,70 @@ static void container_read_run(struct container *container, const struct contain
             container_on_kill(container, number, facts->now_ms);
 }
 
-/* The revision shows whether the registry has this very registration, whichever program has
- * restarted or lost a write since. */
-static char *container_encode(struct container *container, json_t *body)
+/* The revision shows whether the registry has this very registration from this very run, whichever
+ * program has restarted or lost a write since. */
+static void container_revision(const struct container_run *run, const json_t *body,
+                               char out[CONTAINER_REVISION_BYTES])
 {
     auto_free char *text = memory_own(json_dumps(body, JSON_COMPACT | JSON_SORT_KEYS));
+    uint64_t hash = fnv64_add(FNV64_START, span_of_text(text)) + (uint64_t)run->started_ns;
 
-    (void)snprintf(container->revision, sizeof container->revision, "%016" PRIx64,
-                   fnv64_add(FNV64_START, span_of_text(text)));
+    (void)snprintf(out, CONTAINER_REVISION_BYTES, "%016" PRIx64, hash);
+}
+
+static char *container_encode(struct container *container, json_t *body)
+{
+    container_revision(&container->run, body, container->revision);
     json_object_set_new(json_object_get(body, "metadata"), "revision",
                         json_string(container->revision));
     return memory_own(json_dumps(body, JSON_COMPACT | JSON_SORT_KEYS));
+}
+
+/* Returns the registration that the container would have if the engine reported this health. */
+static json_t *container_body_with_health(const struct container_facts *facts, const char *health,
+                                          json_t *warnings)
+{
+    json_auto_t *inspection = memory_own(json_deep_copy(facts->inspection));
+
+    json_object_set_new(labels_member(inspection, "State", "Health"), "Status",
+                        json_string(health));
+    return labels_registration(inspection, facts->owner, facts->host, warnings);
+}
+
+/* Returns true if the container's peer was registered during this run, with this health. */
+static bool container_is_listed_as(const struct container *container,
+                                   const struct container_facts *facts, const char *health)
+{
+    json_auto_t *warnings = json_array();
+    json_auto_t *body = container_body_with_health(facts, health, warnings);
+    char revision[CONTAINER_REVISION_BYTES];
+
+    if (body == NULL)
+        return false;
+    container_revision(&container->run, body, revision);
+    return strcmp(revision, container->listed_revision) == 0;
+}
+
+/* The health "starting" delays only a run's first registration. An engine that restarts with
+ * live-restore reports it again until its next probe, and the run then keeps its last result. If
+ * this command has restarted too, the peer's revision shows what that result was. */
+static json_t *container_body(struct container *container, const struct container_facts *facts,
+                              json_t *warnings)
+{
+    static const char *const results[] = {"unhealthy", "healthy", NULL};
+    const char *status =
+        json_text_in(labels_member(facts->inspection, "State", "Health"), "Status");
+    bool is_starting = strcmp(status, "starting") == 0;
+    struct container_run *run = &container->run;
+
+    for (size_t i = 0; results[i] != NULL; i++)
+        if (strcmp(status, results[i]) == 0 ||
+            (is_starting && run->health == NULL &&
+             container_is_listed_as(container, facts, results[i])))
+            run->health = results[i];
+    if (is_starting && run->health != NULL)
+        return container_body_with_health(facts, run->health, warnings);
+    return labels_registration(facts->inspection, facts->owner, facts->host, warnings);
 }
 
 json_t *container_on_inspection(struct container *container, const struct container_facts *facts)
@@ -269,9 +323,7 @@ json_t *container_on_inspection(struct container *container, const struct contai
     if (facts->inspection != NULL)
         container_text_set(&container->name, labels_container_name(facts->inspection));
     json_auto_t *body =
-        container->run.is_running
-            ? labels_registration(facts->inspection, facts->owner, facts->host, warnings)
-            : NULL;
+        container->run.is_running ? container_body(container, facts, warnings) : NULL;
     if (facts->is_aurora_in_container && labels_member(body, "metadata", LABELS_DYNAMIC_PORT))
         json_array_append_new(
             warnings,
@@ -280,6 +332,7 @@ json_t *container_on_inspection(struct container *container, const struct contai
                 "can reach another service after an engine restart; "
                 "use a fixed port, as in " BINDING_ADVICE("PORT")));
     container_text_set(&container->peer_id, json_text_of(body, "peer_id"));
+    container_text_set(&container->address, json_text_of(body, "address"));
     free(container->registration);
     container->registration = body != NULL ? container_encode(container, body) : NULL;
     container->is_outdated = container->is_refused = false;
@@ -311,5 +364,6 @@ void container_set_listed(struct container *container, const char *peer_id, cons
     container_text_set(&container->listed_id, peer_id);
     container_text_set(&container->probe_address, NULL);
     (void)snprintf(container->listed_revision, sizeof container->listed_revision, "%s", revision);
+    container->is_listed_early = strstr(revision, CONTAINER_EARLY_MARK) != NULL;
     container->needs_heartbeat = false;
 }

@@ -12,11 +12,14 @@
 #define CONTAINER_ID_BYTES       65
 #define CONTAINER_REVISION_BYTES 17
 #define CONTAINER_EXIT_BYTES     48
+/* Follows the revision of a peer that was registered before the host had its address. */
+#define CONTAINER_EARLY_MARK "?"
 
 /* One run of a container, from a start to an exit. */
 struct container_run {
     int64_t started_ns;
     bool is_running;
+    const char *health; /* the engine's last result, "healthy" or "unhealthy", or NULL */
     int pid;
     int pending_status; /* of an exit whose cause only an inspection can show, or 0 */
     int stop_signal;    /* what the engine sends to stop it */
@@ -45,13 +48,15 @@ struct container {
 
     /* The peer that it should have. The texts are NULL if there is none. */
     char *peer_id, *registration;
-    char revision[CONTAINER_REVISION_BYTES]; /* a hash of the registration, and part of it */
+    char *address; /* also NULL if its port is published on all addresses */
+    char revision[CONTAINER_REVISION_BYTES]; /* see container_revision */
     bool is_refused;                         /* by the node; tried again with the next list */
 
     /* The peer that it has. */
     char *listed_id;
     char listed_revision[CONTAINER_REVISION_BYTES];
-    char *probe_address; /* NULL unless the node lists it with a port that the engine chose */
+    bool is_listed_early; /* its revision has CONTAINER_EARLY_MARK */
+    char *probe_address;  /* NULL unless the node lists it with a port that the engine chose */
     uint16_t probe_port;
     bool needs_heartbeat;
     char exit[CONTAINER_EXIT_BYTES]; /* how the peer's run has ended, or "" if it has not */

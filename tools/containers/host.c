@@ -34,6 +34,33 @@ bool host_refuses(const char *address, uint16_t port)
     return error == ECONNREFUSED;
 }
 
+/* Connecting a UDP socket sends nothing. With IPv4, it fails unless the bound address is the
+ * host's, even under ip_nonlocal_bind. With IPv6, only the source that the kernel chooses shows
+ * that. The list of interfaces would not do, because it includes IPv6 addresses that are still
+ * tentative. */
+bool host_has_address(const char *address)
+{
+    const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_DGRAM};
+    struct sockaddr_in6 source = {0};
+    socklen_t len = sizeof source;
+    struct addrinfo *target;
+
+    if (getaddrinfo(address, NULL, &hints, &target) != 0)
+        return false;
+    bool is_v6 = target->ai_family == AF_INET6;
+    int fd = socket(target->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    bool is_own = fd >= 0 && (is_v6 || bind(fd, target->ai_addr, target->ai_addrlen) == 0) &&
+                  connect(fd, target->ai_addr, target->ai_addrlen) == 0;
+    if (is_own && is_v6)
+        is_own = getsockname(fd, (struct sockaddr *)&source, &len) == 0 &&
+                 IN6_ARE_ADDR_EQUAL(&source.sin6_addr,
+                                    &((struct sockaddr_in6 *)target->ai_addr)->sin6_addr);
+    if (fd >= 0)
+        close(fd);
+    freeaddrinfo(target);
+    return is_own;
+}
+
 char *host_name_mount(void)
 {
     FILE *file = fopen("/proc/self/mountinfo", "re");

@@ -7,6 +7,8 @@
 
 /* Returns true only if a TCP connection to this numeric address of the host is refused. */
 bool host_refuses(const char *address, uint16_t port);
+/* Returns true if the host has this numeric address, and can use it now. */
+bool host_has_address(const char *address);
 /* Returns the mount table's line for /etc/hostname, or NULL. Engines mount that file from a folder
  * that is named after the container's ID. The caller frees the line. */
 char *host_name_mount(void);

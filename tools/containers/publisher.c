@@ -8,6 +8,7 @@
 #include "tools/client/admin.h"
 #include "tools/client/json_text.h"
 #include "tools/client/local.h"
+#include "tools/containers/host.h"
 #include "tools/containers/labels.h"
 #include "tools/containers/listings.h"
 #include "tools/containers/notices.h"
@@ -141,9 +142,8 @@ void publisher_remove(struct publisher *publisher, struct container *container)
 }
 
 static void publisher_on_registered(struct publisher *publisher, struct container *container,
-                                    const char *warning)
+                                    const json_t *body, const char *warning)
 {
-    json_auto_t *body = json_text_read(container->registration, 0);
     struct container *other;
 
     /* A recreated container has taken over the ID, so its predecessor must not remove it. */
@@ -151,15 +151,46 @@ static void publisher_on_registered(struct publisher *publisher, struct containe
         if (other->listed_id != NULL && strcmp(other->listed_id, container->peer_id) == 0)
             container_set_listed(other, NULL, "");
     }
-    container_set_listed(container, container->peer_id, container->revision);
+    container_set_listed(container, container->peer_id,
+                         json_text_in(json_object_get(body, "metadata"), "revision"));
     output_say("%s is registered at port %lld, %s", container->peer_id,
                json_integer_value(json_object_get(body, "port")),
                json_text_in(json_object_get(body, "health_report"), "health"));
-    if (warning[0] != '\0')
+    /* The node takes a missing address for another host's, so its advice would mislead. */
+    if (warning[0] != '\0' && container->is_listed_early)
+        (void)notice_raise(
+            &container->fault,
+            memory_format("container %s: its port is published at %s, which this host does not "
+                          "have now; it will be registered again when that address comes up",
+                          container->name, container->address));
+    else if (warning[0] != '\0')
         (void)notice_raise(&container->fault,
                            memory_format("container %s: %s", container->name, warning));
     else
         notice_clear(&container->fault, NULL);
+}
+
+/* The node decides at each registration where to check the peer, and chooses loopback if the host
+ * lacks the peer's address. Such a registration is marked, and publisher_update repeats it once the
+ * address is there. Waiting for the address instead would hide the failing container, and would
+ * never end if this command has another network than the engine. */
+static void publisher_register(struct publisher *publisher, struct container *container)
+{
+    json_auto_t *body = memory_own(json_text_read(container->registration, 0));
+    struct client_said said;
+
+    if (container->address != NULL && !host_has_address(container->address))
+        json_object_set_new(json_object_get(body, "metadata"), "revision",
+                            json_sprintf("%s" CONTAINER_EARLY_MARK, container->revision));
+    auto_free char *text = memory_own(json_dumps(body, JSON_COMPACT));
+    container->exit[0] = '\0';
+    if (publisher_call(publisher, "POST", "/register?wait=none", text, &said)) {
+        if (said.http == 200)
+            publisher_on_registered(publisher, container, body, said.warning);
+        else
+            publisher_on_refusal(container, "registration", &said);
+    }
+    free(said.text);
 }
 
 bool publisher_update(struct publisher *publisher, struct container *container)
@@ -168,15 +199,11 @@ bool publisher_update(struct publisher *publisher, struct container *container)
 
     if (!publisher->has_peers)
         return false;
+    if (container->is_listed_early && container->address != NULL &&
+        host_has_address(container->address))
+        container->listed_revision[0] = '\0';
     if (container_needs_registration(container)) {
-        container->exit[0] = '\0';
-        if (publisher_call(publisher, "POST", "/register?wait=none", container->registration,
-                           &said)) {
-            if (said.http == 200)
-                publisher_on_registered(publisher, container, said.warning);
-            else
-                publisher_on_refusal(container, "registration", &said);
-        }
+        publisher_register(publisher, container);
     } else if (container->needs_heartbeat && container->is_in_list) {
         auto_free char *id = json_text_string(container->listed_id, strlen(container->listed_id));
         auto_free char *body = memory_format("{\"peer_id\":%s}", id != NULL ? id : "null");
