@@ -2,44 +2,17 @@
 /* routing.c - gives each of Traefik's names one definition, since Traefik drops a name with two */
 #include "addons/consul/node/routing.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
+#include "addons/consul/node/clash.h"
+#include "addons/consul/node/outcome.h"
 #include "addons/consul/node/reference.h"
 #include "base/fnv.h"
 #include "base/json_scan.h"
 #include "base/mem.h"
 #include "node/cluster/view/choice.h"
 #include "node/system/clock.h"
-#include "node/system/log.h"
 #include "node/system/time_text.h"
-
-/* Which clients get a container as usable. Traefik ignores the labels of other instances. */
-enum audience { AUDIENCE_NONE, AUDIENCE_LOCAL, AUDIENCE_ALL };
-
-struct container {
-    struct blob *record;
-    struct span peer_id, service;
-    struct labels *labels;
-    char created[40];                /* in UTC and the format of RFC 3339, which sorts as text */
-    const struct container *definer; /* whose labels apply to it, or NULL if it gets no routes */
-    struct container *first_named;   /* of those that it defines, the first that names a router */
-    bool is_unhealthy, is_gone, has_shared, names_router;
-    enum audience audience;
-    uint64_t digest, compared_digest;      /* of its labels, and see difference_log */
-    uint64_t logged_conflict;              /* identifies the last one, or is 0 */
-    uint64_t serial, own_outcome, outcome; /* see container_outcome */
-    unsigned part;                         /* of its service in the view */
-    uint8_t room[]; /* for `service`, which saves cache misses in routing_resolve */
-};
-
-struct claim {
-    const struct container *oldest, *definer; /* both are of the service that has the name */
-    /* For a router or service: the first containers that have it and keep their own labels. */
-    struct container *explicit_by, *implicit_by;
-    const struct container *holder; /* the one whose implicit service is not renamed */
-    enum audience audience;
-};
 
 enum conflict_kind {
     CONFLICT_ROUTE,             /* another service has the router or service */
@@ -192,19 +165,6 @@ void routing_free(struct routing *routing)
 
 /* --- Deciding who has each name --- */
 
-static struct claim *claim_find(const struct routing *routing, uint64_t hash)
-{
-    size_t cursor = 0;
-
-    return table_next(&routing->claims, hash, &cursor);
-}
-
-/* Another start than that of label.name_hash keeps a service apart from all names. */
-static uint64_t claim_hash_of_service(struct span service)
-{
-    return fnv64_add(~FNV64_START, service);
-}
-
 static bool label_is_route(const struct label *label)
 {
     return label->kind == LABEL_ROUTER || label->kind == LABEL_SERVICE;
@@ -263,55 +223,12 @@ static const struct label *conflict_find(const struct routing *routing,
     return NULL;
 }
 
-static const char *conflict_text(char *out, size_t bytes, struct span text)
-{
-    snprintf(out, bytes, "%.*s", (int)text.len, (const char *)text.data);
-    return out;
-}
-
-/* Leaves the container without routes, and logs each conflict once. */
+/* Leaves the container without routes, because `owner` has the name in `label`. */
 static void container_reject(struct container *container, const struct label *label,
                              const struct container *owner)
 {
-    char id[PEER_ID_MAX_BYTES + 1], owner_id[PEER_ID_MAX_BYTES + 1], key[256];
-
     container->definer = NULL;
-    if (label->name_hash == container->logged_conflict)
-        return;
-    container->logged_conflict = label->name_hash;
-    log_say(LOG_LEVEL_WARNING, "consul.name_conflict",
-            "a container gets no routes, because another container has the name in its label; "
-            "rename the router, service or middleware",
-            log_text("peer_id", conflict_text(id, sizeof id, container->peer_id)),
-            log_text("label", conflict_text(key, sizeof key, label->key)),
-            log_text("owner", conflict_text(owner_id, sizeof owner_id, owner->peer_id)));
-}
-
-/* Logs once for each definition that differs from the container's own labels. */
-static void difference_log(const struct routing *routing, struct container *container)
-{
-    char id[PEER_ID_MAX_BYTES + 1], owner_id[PEER_ID_MAX_BYTES + 1], key[256];
-    const struct container *owner = container->definer;
-    bool is_known = owner->digest == container->compared_digest;
-
-    container->compared_digest = owner->digest;
-    if (is_known || owner->digest == container->digest)
-        return;
-    const struct label *label = labels_find_difference(container->labels, owner->labels);
-    if (label == NULL)
-        label = labels_find_difference(owner->labels, container->labels);
-    if (label == NULL)
-        return;
-    log_say(LOG_LEVEL_WARNING, "consul.label_replaced",
-            routing->is_strict
-                ? "a container gets the labels of the oldest healthy instance instead of its own; "
-                  "changed labels, including logins, wait until the last old instance stops; "
-                  "if the two are unrelated, rename one's routers and services"
-                : "a container gets the labels of the newest healthy instance instead of its own; "
-                  "if the two are unrelated, give their routers and services different names",
-            log_text("peer_id", conflict_text(id, sizeof id, container->peer_id)),
-            log_text("label", conflict_text(key, sizeof key, label->key)),
-            log_text("owner", conflict_text(owner_id, sizeof owner_id, owner->peer_id)));
+    clash_log_refused(container, label, owner);
 }
 
 static int container_compare_age(const void *left, const void *right)
@@ -461,60 +378,6 @@ static bool container_passes(const struct routing *routing, struct container *co
     return false;
 }
 
-/* Hashes everything that decides how the container's labels are written as tags. */
-static uint64_t container_own_outcome(const struct routing *routing,
-                                      const struct container *container)
-{
-    const struct labels *labels = container->labels;
-    uint64_t hash = FNV64_START;
-    struct reference reference;
-
-    for (size_t i = 0; labels->has_renamed && i < labels->count; i++)
-        hash = fnv64_add(hash, span_of(&labels->all[i].is_renamed, sizeof(bool)));
-    for (size_t i = 0; labels->has_provider && i < labels->count; i++)
-        for (size_t at = 0; reference_next(&labels->all[i], &at, &reference);) {
-            const struct claim *claim = claim_find(routing, reference.name_hash);
-            enum audience audience = claim != NULL ? claim->audience : AUDIENCE_NONE;
-
-            hash = fnv64_add(hash, span_of(&audience, sizeof audience));
-        }
-    return fnv64_add(hash, span_of(&container->serial, sizeof container->serial));
-}
-
-/* Returns a hash of the containers whose labels apply to this one. */
-static uint64_t container_outcome(const struct routing *routing, const struct container *container)
-{
-    const struct container *definer = container->definer;
-
-    if (definer == NULL)
-        return routing_has_service(routing, container->service);
-    uint64_t hash = definer->own_outcome;
-    for (size_t i = 0; definer->has_shared && i < definer->labels->count; i++) {
-        const struct label *label = &definer->labels->all[i];
-
-        if (label->kind != LABEL_SHARED)
-            continue;
-        const struct container *owner = claim_find(routing, label->name_hash)->definer;
-        hash = fnv64_add(hash, span_of(&owner->own_outcome, sizeof owner->own_outcome));
-    }
-    return hash;
-}
-
-static void routing_note_changes(struct routing *routing)
-{
-    for (size_t i = 0; i < routing->count; i++)
-        if (routing->all[i]->definer == routing->all[i] || routing->all[i]->has_shared)
-            routing->all[i]->own_outcome = container_own_outcome(routing, routing->all[i]);
-    for (size_t i = 0; i < routing->count; i++) {
-        struct container *container = routing->all[i];
-        uint64_t outcome = container_outcome(routing, container);
-
-        if (outcome != container->outcome)
-            routing->changed[container->part] = routing->changed[VIEW_PARTS] = routing->generation;
-        container->outcome = outcome;
-    }
-}
-
 /* The rule:
  * - A name belongs to the service of the oldest accepted container that has it.
  * - A container is rejected if one of its routers or services belongs to another service. Dropping
@@ -558,10 +421,10 @@ void routing_resolve(struct routing *routing)
             !container_passes(routing, container, CONFLICT_SHARED_IN_SERVICE))
             continue;
         container->logged_conflict = 0;
-        difference_log(routing, container);
+        clash_log_replaced(routing, container);
         group_publish(routing, container);
     }
-    routing_note_changes(routing);
+    outcome_note_changes(routing);
 }
 
 bool routing_defines(const struct routing *routing, uint64_t name_hash, bool is_external)

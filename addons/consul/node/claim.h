@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+/* claim.h - the containers and their claims to names, which routing.c fills and its helpers read */
+#pragma once
+
+#include "addons/consul/node/routing.h"
+#include "base/fnv.h"
+
+/* Which clients get a container as usable. Traefik ignores the labels of other instances. */
+enum audience { AUDIENCE_NONE, AUDIENCE_LOCAL, AUDIENCE_ALL };
+
+struct container {
+    struct blob *record;
+    struct span peer_id, service;
+    struct labels *labels;
+    char created[40];                /* in UTC and the format of RFC 3339, which sorts as text */
+    const struct container *definer; /* whose labels apply to it, or NULL if it gets no routes */
+    struct container *first_named;   /* of those that it defines, the first that names a router */
+    bool is_unhealthy, is_gone, has_shared, names_router;
+    enum audience audience;
+    uint64_t digest, compared_digest;      /* of its labels, and see clash_log_replaced */
+    uint64_t logged_conflict;              /* identifies the last one, or is 0 */
+    uint64_t serial, own_outcome, outcome; /* see outcome.c */
+    unsigned part;                         /* of its service in the view */
+    uint8_t room[]; /* for `service`, which saves cache misses in routing_resolve */
+};
+
+struct claim {
+    const struct container *oldest, *definer; /* both are of the service that has the name */
+    /* For a router or service: the first containers that have it and keep their own labels. */
+    struct container *explicit_by, *implicit_by;
+    const struct container *holder; /* the one whose implicit service is not renamed */
+    enum audience audience;
+};
+
+static inline struct claim *claim_find(const struct routing *routing, uint64_t hash)
+{
+    size_t cursor = 0;
+
+    return table_next(&routing->claims, hash, &cursor);
+}
+
+/* Another start than that of label.name_hash keeps a service apart from all names. */
+static inline uint64_t claim_hash_of_service(struct span service)
+{
+    return fnv64_add(~FNV64_START, service);
+}

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+/* outcome.c - hashes what decides each container's tags, to find the cached lists that are stale */
+#include "addons/consul/node/outcome.h"
+
+#include "addons/consul/node/reference.h"
+
+/* Hashes everything that decides how the container's labels are written as tags. */
+static uint64_t outcome_of_labels(const struct routing *routing, const struct container *container)
+{
+    const struct labels *labels = container->labels;
+    uint64_t hash = FNV64_START;
+    struct reference reference;
+
+    for (size_t i = 0; labels->has_renamed && i < labels->count; i++)
+        hash = fnv64_add(hash, span_of(&labels->all[i].is_renamed, sizeof(bool)));
+    for (size_t i = 0; labels->has_provider && i < labels->count; i++)
+        for (size_t at = 0; reference_next(&labels->all[i], &at, &reference);) {
+            const struct claim *claim = claim_find(routing, reference.name_hash);
+            enum audience audience = claim != NULL ? claim->audience : AUDIENCE_NONE;
+
+            hash = fnv64_add(hash, span_of(&audience, sizeof audience));
+        }
+    return fnv64_add(hash, span_of(&container->serial, sizeof container->serial));
+}
+
+/* Returns a hash of the containers whose labels apply to this one. */
+static uint64_t outcome_of_container(const struct routing *routing,
+                                     const struct container *container)
+{
+    const struct container *definer = container->definer;
+
+    if (definer == NULL)
+        return claim_find(routing, claim_hash_of_service(container->service)) != NULL;
+    uint64_t hash = definer->own_outcome;
+    for (size_t i = 0; definer->has_shared && i < definer->labels->count; i++) {
+        const struct label *label = &definer->labels->all[i];
+
+        if (label->kind != LABEL_SHARED)
+            continue;
+        const struct container *owner = claim_find(routing, label->name_hash)->definer;
+        hash = fnv64_add(hash, span_of(&owner->own_outcome, sizeof owner->own_outcome));
+    }
+    return hash;
+}
+
+void outcome_note_changes(struct routing *routing)
+{
+    for (size_t i = 0; i < routing->count; i++)
+        if (routing->all[i]->definer == routing->all[i] || routing->all[i]->has_shared)
+            routing->all[i]->own_outcome = outcome_of_labels(routing, routing->all[i]);
+    for (size_t i = 0; i < routing->count; i++) {
+        struct container *container = routing->all[i];
+        uint64_t outcome = outcome_of_container(routing, container);
+
+        if (outcome != container->outcome)
+            routing->changed[container->part] = routing->changed[VIEW_PARTS] = routing->generation;
+        container->outcome = outcome;
+    }
+}
