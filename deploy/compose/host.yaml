@@ -27,6 +27,7 @@ services:
       AURORA_ACCESS: write
       AURORA_TRUST_PROXY: none
       AURORA_CONSUL_MODE: strict
+      AURORA_CONSUL_VERIFY_NAMES: "on"
     volumes:
       - data:/var/lib/aurora
       - /var/lib/aurora-keys:/var/lib/aurora-keys:ro

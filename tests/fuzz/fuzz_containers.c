@@ -24,7 +24,8 @@ static void check_inspection(struct container *container, const json_t *inspecti
     require(port > 0 && port <= UINT16_MAX);
     require(json_array_size(json_object_get(body, "archetypes")) > 0);
     require(strlen(json_text_in(metadata, "created")) == strlen("1970-01-01T00:00:00.000000000Z"));
-    require(json_object_get(metadata, "labels") == NULL ||
+    require(strcmp(json_text_in(json_object_get(metadata, "labels"), "traefik.enable"), "true") !=
+                0 ||
             json_dumpb(metadata, NULL, 0, JSON_COMPACT) <= 8192);
 }
 

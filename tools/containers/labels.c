@@ -274,6 +274,13 @@ static bool label_is_of_stray_check(const struct conversion *c, const char *key)
     return true;
 }
 
+static bool label_is_for_catalogue(const char *key)
+{
+    return spelling_after(key, "traefik.") != NULL &&
+           spelling_after(key, "traefik.docker.") == NULL &&
+           spelling_after(key, "traefik.swarm.") == NULL;
+}
+
 /* Returns the labels for Traefik, as they are apart from their ports. Returns NULL if a port is not
  * published, because Traefik would send requests to whatever has that port on the host. */
 static json_t *labels_for_traefik(const struct conversion *c)
@@ -283,9 +290,8 @@ static json_t *labels_for_traefik(const struct conversion *c)
     json_t *value;
 
     json_object_foreach(c->labels, key, value) {
-        if (!json_is_string(value) || spelling_after(key, "traefik.") == NULL ||
-            label_is(key, "traefik.enable") || spelling_after(key, "traefik.docker.") != NULL ||
-            spelling_after(key, "traefik.swarm.") != NULL || label_is_of_stray_check(c, key))
+        if (!json_is_string(value) || !label_is_for_catalogue(key) ||
+            label_is(key, "traefik.enable") || label_is_of_stray_check(c, key))
             continue;
         json_object_set(routing, key, value);
         if (!label_is(key, PORT_LABEL))
@@ -327,7 +333,7 @@ static const char *labels_longest(json_t *labels)
     return longest;
 }
 
-static json_t *labels_metadata(const struct conversion *c, const char *host, bool is_routed)
+static json_t *labels_metadata(const struct conversion *c, const char *host)
 {
     json_t *value, *metadata = json_pack("{s:s, s:s, s:s, s:o}", "container_host", host,
                                          "container", labels_container_name(c->container),
@@ -343,21 +349,50 @@ static json_t *labels_metadata(const struct conversion *c, const char *host, boo
         if (field != NULL)
             json_object_set_new(metadata, field, json_integer((json_int_t)port));
     }
-    json_auto_t *routing = is_routed ? labels_for_traefik(c) : NULL;
-    if (*c->has_dynamic_port)
-        json_object_set_new(metadata, LABELS_DYNAMIC_PORT, json_true());
-    if (routing == NULL)
-        return metadata;
+    return metadata;
+}
+
+/* Adds Compose's names, which the catalogue passes on for default rules, if there is room. */
+static void labels_add_compose_names(const struct conversion *c, json_t *metadata)
+{
+    json_auto_t *larger = json_pack(
+        "{s:s*, s:s*}", "compose_project", label_find(c->labels, "com.docker.compose.project"),
+        "compose_service", label_find(c->labels, "com.docker.compose.service"));
+
+    json_object_update(larger, metadata);
+    if (json_dumpb(larger, NULL, 0, JSON_COMPACT) <= METADATA_MAX_BYTES)
+        json_object_update(metadata, larger);
+    else if (label_find(c->labels, "traefik.*.routers.*.rule") == NULL)
+        labels_warn(c, "its labels leave no room for its Compose service's name, which Traefik's "
+                       "default rule may need; give its router a rule");
+}
+
+/* Returns false if the labels for Traefik are too large. The caller must then replace them. */
+static bool labels_add_routing(const struct conversion *c, json_t *metadata, json_t *routing)
+{
     json_object_set(metadata, "labels", routing);
     size_t bytes = json_dumpb(metadata, NULL, 0, JSON_COMPACT);
-    if (bytes > METADATA_MAX_BYTES) {
+    if (bytes > METADATA_MAX_BYTES)
         labels_warn(c,
                     "its traefik.* labels are left out, because its metadata would have %zu bytes, "
                     "and the limit is %d; the longest label is %s",
                     bytes, METADATA_MAX_BYTES, labels_longest(routing));
-        json_object_del(metadata, "labels");
+    return bytes <= METADATA_MAX_BYTES;
+}
+
+/* With exposedByDefault, Traefik gives an instance without labels a default route, which has no
+ * middlewares. So a container whose labels for Traefik are left out must be disabled. */
+static void labels_disable_routing(const struct conversion *c, json_t *metadata)
+{
+    const char *key;
+    json_t *value;
+
+    json_object_foreach(c->labels, key, value) {
+        if (label_is_for_catalogue(key)) {
+            json_object_set_new(metadata, "labels", json_pack("{s:s}", "traefik.enable", "false"));
+            return;
+        }
     }
-    return metadata;
 }
 
 /* --- Risky routes --- */
@@ -537,8 +572,15 @@ json_t *labels_registration(const json_t *container, const json_t *owner, const 
                                   (json_int_t)binding.port, "ttl_seconds", LABELS_TTL_S);
     json_object_set_new(body, "weight", json_integer(labels_weight(&c)));
     json_object_set_new(body, "check", labels_check(&c));
-    json_object_set_new(body, "metadata", labels_metadata(&c, host, is_routed));
-    if (labels_member(body, "metadata", "labels") != NULL) {
+    json_t *metadata = labels_metadata(&c, host);
+    json_auto_t *routing = is_routed ? labels_for_traefik(&c) : NULL;
+    json_object_set_new(body, "metadata", metadata);
+    if (has_dynamic_port)
+        json_object_set_new(metadata, LABELS_DYNAMIC_PORT, json_true());
+    if (routing == NULL || !labels_add_routing(&c, metadata, routing)) {
+        labels_disable_routing(&c, metadata);
+    } else {
+        labels_add_compose_names(&c, metadata);
         labels_check_default_port(&c, binding);
         labels_check_middlewares(&c, "traefik.http.", binding);
         labels_check_middlewares(&c, "traefik.tcp.", binding);

@@ -33,10 +33,12 @@ MEANINGS = {
                             "; install the same release on all nodes",
     "service.too_large": "a static service's large metadata exceeds the cluster's quota, or a "
                          "member has an [older release](compatibility.md#older-releases)",
-    "consul.name_conflict": "two services define the same Traefik router, service or middleware, "
+    "consul.name_conflict": "two sites define the same Traefik router, service or middleware, "
                             "and [the older one keeps it](consul.md#one-definition-for-each-name)",
     "consul.label_replaced": "a container gets [another instance's Traefik labels]"
                              "(consul.md#one-definition-for-each-name), which differ from its own",
+    "consul.name_unverified": "only a name connects two containers, which can bypass a login; set "
+                              "[`consul-verify-names = on`](consul.md#verified-names)",
     "config.warning": "an option or environment variable is probably a mistake, but the node can "
                       "still start",
     "control.failed": "the node cannot open a control socket, which commands such as "

@@ -238,6 +238,7 @@ static void request_advance(struct api *api, struct list_request *request, uint6
     }
     if (blocking->scan.wanted == NULL) {
         blocking->routing.is_strict = api->options.is_consul_strict;
+        blocking->routing.verifies_names = api->options.verifies_consul_names;
         if (!routing_load(&blocking->routing, &api->view, until_us))
             return;
         routing_resolve(&blocking->routing);

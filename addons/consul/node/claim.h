@@ -2,6 +2,7 @@
 /* claim.h - the containers and their claims to names, which routing.c fills and its helpers read */
 #pragma once
 
+#include "addons/consul/node/replica.h"
 #include "addons/consul/node/routing.h"
 #include "base/fnv.h"
 
@@ -12,15 +13,17 @@ struct container {
     struct blob *record;
     struct span peer_id, service;
     struct labels *labels;
+    struct replica_requests requests;
     char created[40];                /* in UTC and the format of RFC 3339, which sorts as text */
     const struct container *definer; /* whose labels apply to it, or NULL if it gets no routes */
     struct container *first_named;   /* of those that it defines, the first that names a router */
     bool is_unhealthy, is_gone, has_shared, names_router;
+    bool is_local; /* it runs on this node's host; only warnings depend on that */
     enum audience audience;
-    uint64_t digest, compared_digest;      /* of its labels, and see clash_log_replaced */
-    uint64_t logged_conflict;              /* identifies the last one, or is 0 */
-    uint64_t serial, own_outcome, outcome; /* see outcome.c */
-    unsigned part;                         /* of its service in the view */
+    uint64_t digest, compared_digest;            /* of its labels, and see clash_log_replaced */
+    uint64_t logged_conflict, logged_unverified; /* identify the last warnings, or are 0 */
+    uint64_t serial, own_outcome, outcome;       /* see outcome.c */
+    unsigned part;                               /* of its service in the view */
     uint8_t room[]; /* for `service`, which saves cache misses in routing_resolve */
 };
 
@@ -37,10 +40,4 @@ static inline struct claim *claim_find(const struct routing *routing, uint64_t h
     size_t cursor = 0;
 
     return table_next(&routing->claims, hash, &cursor);
-}
-
-/* Another start than that of label.name_hash keeps a service apart from all names. */
-static inline uint64_t claim_hash_of_service(struct span service)
-{
-    return fnv64_add(~FNV64_START, service);
 }

@@ -8,3 +8,6 @@
 void clash_log_refused(struct container *, const struct label *, const struct container *owner);
 /* Warns if the labels of the container's definer differ from its own. */
 void clash_log_replaced(const struct routing *, struct container *);
+/* Warns if only a name connects an accepted container to another: it is no replica of its definer,
+ * or another host's container redefines its NAME@docker. */
+void clash_log_unverified(const struct routing *, struct container *, bool is_replica);

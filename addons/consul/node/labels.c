@@ -109,10 +109,17 @@ static void labels_imply_all(struct labels *labels, struct buffer *room, struct 
         labels_imply(labels, room, "traefik.udp.services.", service);
 }
 
-struct labels *labels_read(const struct peer_description *peer)
+static struct span labels_copy_name(struct buffer *room, struct span metadata, const char *key)
+{
+    struct span json = json_scan_member(metadata, key);
+
+    return json.len > 0 && json.data[0] == '"' ? label_copy(room, json) : span_of("", 0);
+}
+
+static struct labels *labels_parse(const struct peer_description *peer, bool wants_names)
 {
     struct span object = json_scan_member(peer->metadata, "labels");
-    size_t max = IMPLICIT_MAX, room_bytes = object.len + IMPLICIT_MAX * IMPLICIT_BYTES;
+    size_t max = IMPLICIT_MAX, room_bytes = peer->metadata.len + IMPLICIT_MAX * IMPLICIT_BYTES;
     struct json_members members, counted;
     struct json_member member;
     struct buffer room;
@@ -137,7 +144,30 @@ struct labels *labels_read(const struct peer_description *peer)
     labels->is_routed = labels->has_traefik && !is_disabled;
     if (labels->is_routed)
         labels_imply_all(labels, &room, peer->archetypes[0]);
+    if (labels->is_routed && wants_names) {
+        labels->container = labels_copy_name(&room, peer->metadata, "container");
+        labels->compose_project = labels_copy_name(&room, peer->metadata, "compose_project");
+        labels->compose_service = labels_copy_name(&room, peer->metadata, "compose_service");
+    }
     return labels;
+}
+
+struct labels *labels_read(const struct peer_description *peer)
+{
+    return labels_parse(peer, false);
+}
+
+struct labels *labels_read_with_names(const struct peer_description *peer)
+{
+    return labels_parse(peer, true);
+}
+
+bool labels_define(const struct labels *labels, uint64_t name_hash)
+{
+    for (const struct label *one = labels->all; one < labels->all + labels->count; one++)
+        if (one->name_hash == name_hash)
+            return true;
+    return false;
 }
 
 const struct label *labels_find(const struct labels *labels, const struct label *like)

@@ -2,7 +2,8 @@
 /* outcome.c - hashes what decides each container's tags, to find the cached lists that are stale */
 #include "addons/consul/node/outcome.h"
 
-#include "addons/consul/node/reference.h"
+#include "addons/consul/node/dependency.h"
+#include "base/mem.h"
 
 /* Hashes everything that decides how the container's labels are written as tags. */
 static uint64_t outcome_of_labels(const struct routing *routing, const struct container *container)
@@ -30,7 +31,7 @@ static uint64_t outcome_of_container(const struct routing *routing,
     const struct container *definer = container->definer;
 
     if (definer == NULL)
-        return claim_find(routing, claim_hash_of_service(container->service)) != NULL;
+        return 0;
     uint64_t hash = definer->own_outcome;
     for (size_t i = 0; definer->has_shared && i < definer->labels->count; i++) {
         const struct label *label = &definer->labels->all[i];
@@ -40,6 +41,14 @@ static uint64_t outcome_of_container(const struct routing *routing,
         const struct container *owner = claim_find(routing, label->name_hash)->definer;
         hash = fnv64_add(hash, span_of(&owner->own_outcome, sizeof owner->own_outcome));
     }
+    struct dependency *all;
+    size_t count = dependency_collect(routing, definer->labels, &all);
+    for (size_t i = 0; i < count; i++) {
+        uint64_t outcome = all[i].owner != NULL ? all[i].owner->own_outcome : 0;
+
+        hash = fnv64_add(hash, span_of(&outcome, sizeof outcome));
+    }
+    mem_free(all);
     return hash;
 }
 

@@ -47,6 +47,7 @@ bool reference_next(const struct label *label, size_t *at, struct reference *out
     out->name = take_until(&item, '@');
     out->provider = span_of(out->name.data + out->name.len, *at - begin - out->name.len);
     out->is_docker = span_equal(out->provider, span_of_text("@docker"));
+    out->is_middleware = strcmp(kind, "middlewares") == 0;
     (void)take_until(&key, '.');
     out->name_hash = labels_hash_name(take_until(&key, '.'), span_of_text(kind), out->name);
     return true;
@@ -65,4 +66,27 @@ bool reference_values_equal(const struct label *left, const struct label *right)
                         span_of(b.provider.data, b.is_docker ? 0 : b.provider.len)))
             return false;
     return reference_kind(left) != NULL && !reference_next(right, &right_at, &b);
+}
+
+bool reference_may_be_in_catalogue(const struct reference *reference)
+{
+    return reference->is_docker || reference->provider.len == 0 ||
+           span_equal(reference->provider, span_of_text("@consulcatalog"));
+}
+
+bool reference_is_foreign(const struct labels *labels, const struct reference *reference)
+{
+    return reference->is_docker && !labels_define(labels, reference->name_hash);
+}
+
+bool reference_providers_equal(const struct labels *left_labels, const struct label *left,
+                               const struct labels *right_labels, const struct label *right)
+{
+    size_t left_at = 0, right_at = 0;
+    struct reference a, b;
+
+    while (reference_next(left, &left_at, &a) && reference_next(right, &right_at, &b))
+        if (reference_is_foreign(left_labels, &a) != reference_is_foreign(right_labels, &b))
+            return false;
+    return true;
 }

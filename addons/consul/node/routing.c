@@ -7,7 +7,6 @@
 #include "addons/consul/node/clash.h"
 #include "addons/consul/node/outcome.h"
 #include "addons/consul/node/reference.h"
-#include "base/fnv.h"
 #include "base/json_scan.h"
 #include "base/mem.h"
 #include "node/cluster/view/choice.h"
@@ -32,13 +31,14 @@ static enum audience container_strict_audience(const struct record *record)
                : AUDIENCE_ALL;
 }
 
-static struct container *container_new(const struct view_peer *peer, bool is_strict)
+static struct container *container_new(const struct view *view, const struct view_peer *peer,
+                                       bool is_strict)
 {
     struct record record;
     struct health health;
 
     statement_record_of(peer->record, &record);
-    struct labels *labels = record.peer.port != 0 ? labels_read(&record.peer) : NULL;
+    struct labels *labels = record.peer.port != 0 ? labels_read_with_names(&record.peer) : NULL;
     if (labels == NULL || !labels->is_routed) {
         mem_free(labels);
         return NULL;
@@ -52,9 +52,12 @@ static struct container *container_new(const struct view_peer *peer, bool is_str
                                     .peer_id = record.peer.peer_id,
                                     .service = record.peer.archetypes[0],
                                     .labels = labels,
+                                    .requests = replica_read_requests(labels),
                                     .digest = labels_digest(labels),
                                     .is_unhealthy = health_overall(&health) == HEALTH_UNHEALTHY};
     span_take(&container->service, &room);
+    container->is_local = record.peer.placement.is_local &&
+                          record.peer.placement.origin == placement_origin(view->own_tag);
     container->is_unhealthy |= is_strict && health_is_pending(&health);
     container->audience = is_strict ? container_strict_audience(&record) : AUDIENCE_ALL;
     for (const struct label *one = labels->all; one < labels->all + labels->count; one++) {
@@ -86,7 +89,7 @@ void routing_on_peer(struct routing *routing, const struct view *view, struct sp
     const struct view_peer *peer = view_peer_find(view, peer_id);
     struct container *old = container_find(routing, view, peer_id);
     struct container *new =
-        peer != NULL && !peer->is_unlisted ? container_new(peer, routing->is_strict) : NULL;
+        peer != NULL && !peer->is_unlisted ? container_new(view, peer, routing->is_strict) : NULL;
 
     routing->generation += old != NULL || new != NULL;
     if (old != NULL) {
@@ -99,6 +102,7 @@ void routing_on_peer(struct routing *routing, const struct view *view, struct sp
     new->serial = routing->generation;
     new->part = view_stamp_of(view, new->service).part;
     new->logged_conflict = old != NULL ? old->logged_conflict : 0;
+    new->logged_unverified = old != NULL ? old->logged_unverified : 0;
     if (old != NULL && old->digest == new->digest)
         new->compared_digest = old->compared_digest;
     table_add(&routing->by_id, view_hash(view, peer_id), new);
@@ -148,6 +152,7 @@ static void routing_sweep(struct routing *routing)
         routing->sorted_count -= i < sorted_count;
         blob_release(container->record);
         mem_free(container->labels);
+        mem_free(container->requests.hashes);
         mem_free(container);
     }
     routing->count = kept;
@@ -188,12 +193,16 @@ static void claim_add(struct routing *routing, uint64_t hash, const struct conta
 }
 
 /* Returns true if `other` sets each field that `labels` set for this name, to the same value. */
-static bool definition_is_in(const struct labels *labels, uint64_t name, const struct labels *other)
+static bool definition_is_in(const struct routing *routing, const struct labels *labels,
+                             uint64_t name, const struct labels *other)
 {
     for (const struct label *one = labels->all; one < labels->all + labels->count; one++) {
         const struct label *same = one->name_hash == name ? labels_find(other, one) : one;
 
         if (same == NULL || !reference_values_equal(same, one))
+            return false;
+        if (routing->verifies_names && same != one &&
+            !reference_providers_equal(labels, one, other, same))
             return false;
     }
     return true;
@@ -216,8 +225,8 @@ static const struct label *conflict_find(const struct routing *routing,
             (kind != CONFLICT_SHARED_IN_SERVICE &&
              span_equal(claim->oldest->service, container->service)))
             continue;
-        if (!is_shared || !definition_is_in(own, one->name_hash, claim->definer->labels) ||
-            !definition_is_in(claim->definer->labels, one->name_hash, own))
+        if (!is_shared || !definition_is_in(routing, own, one->name_hash, claim->definer->labels) ||
+            !definition_is_in(routing, claim->definer->labels, one->name_hash, own))
             return one;
     }
     return NULL;
@@ -271,15 +280,47 @@ static bool container_names(const struct container *container, uint64_t name_has
     return false;
 }
 
-/* All members that name routers must have one router or explicit service in common. Comparing only
- * with the definer would let it merge two unrelated sites. */
-static bool group_admit(struct container *definer, struct container *container)
+/* A container is a replica of a definer, with which it has some name in common, on these terms:
+ * - If it names no router, it inherits the definer's. But the default rule must give both the same
+ *   host name, if the definer relies on that rule.
+ * - Otherwise, it must ask for all of the definer's requests, and the name must be more than the
+ *   implicit service, which any two containers of one service have.
+ * - If it has several ports, the definer's services must select among them. The peer's own port,
+ *   which is the fallback, may be one that only a router with a login leads to. */
+static bool container_is_replica(const struct container *container, const struct container *definer)
+{
+    const struct replica_requests *own = &container->requests, *wanted = &definer->requests;
+    const struct labels *labels = definer->labels;
+
+    if (!container->names_router)
+        return !wanted->uses_default_rule || own->default_rule == wanted->default_rule;
+    if (wanted->count == 0 || !replica_asks_for(own, wanted))
+        return false;
+    if (container->digest == definer->digest)
+        return true;
+    if (own->has_several_ports && !replica_has_ports(container->labels, labels))
+        return false;
+    for (const struct label *one = labels->all; one < labels->all + labels->count; one++)
+        if ((one->kind == LABEL_ROUTER || (one->kind == LABEL_SERVICE && !one->is_implicit)) &&
+            container_names(container, one->name_hash))
+            return true;
+    return false;
+}
+
+/* With --consul-verify-names, a group has only replicas of its definer. Without it, all members
+ * that name routers must have one router or explicit service in common. Comparing names only with
+ * the definer's would let it merge two unrelated sites. */
+static bool group_admit(const struct routing *routing, struct container *definer,
+                        struct container *container)
 {
     const struct container *first = definer->first_named;
     struct labels *labels = (first != NULL ? first : container)->labels;
     struct label *one, *end = labels->all + labels->count;
 
-    if (container->names_router && first == NULL) {
+    if (routing->verifies_names) {
+        if (container != definer && !container_is_replica(container, definer))
+            return false;
+    } else if (container->names_router && first == NULL) {
         definer->first_named = container;
         for (one = labels->all; one < end; one++)
             one->is_common = label_is_route(one) && !one->is_implicit;
@@ -313,7 +354,7 @@ static void group_assign(const struct routing *routing, struct container *contai
             claim->explicit_by != NULL ? claim->explicit_by : claim->implicit_by;
         if (other == NULL)
             continue;
-        if (group_admit(other, container))
+        if (group_admit(routing, other, container))
             return;
         if (one->kind == LABEL_ROUTER || (!one->is_implicit && claim->explicit_by != NULL)) {
             conflict = one;
@@ -324,7 +365,7 @@ static void group_assign(const struct routing *routing, struct container *contai
         container_reject(container, conflict, owner);
         return;
     }
-    (void)group_admit(container, container);
+    (void)group_admit(routing, container, container);
     for (const struct label *one = all; one < end; one++) {
         struct claim *claim = label_is_route(one) ? claim_find(routing, one->name_hash) : NULL;
 
@@ -378,6 +419,25 @@ static bool container_passes(const struct routing *routing, struct container *co
     return false;
 }
 
+/* Strict mode lists the instances of "Web" under "web" too, so Traefik would put both into one
+ * implicit service. Rejects a container that has one, unless its spelling is the oldest. */
+static bool container_passes_spelling(struct routing *routing, struct container *container)
+{
+    const struct labels *own = container->labels;
+
+    for (const struct label *one = own->all; one < own->all + own->count; one++) {
+        if (one->kind != LABEL_SERVICE || !one->is_implicit)
+            continue;
+        uint64_t hash = ~labels_hash_name(container->service, span_of("", 0), span_of("", 0));
+        claim_add(routing, hash, container);
+        const struct container *oldest = claim_find(routing, hash)->oldest;
+        if (!span_equal(oldest->service, container->service))
+            container_reject(container, one, oldest);
+        break;
+    }
+    return container->definer != NULL;
+}
+
 /* The rule:
  * - A name belongs to the service of the oldest accepted container that has it.
  * - A container is rejected if one of its routers or services belongs to another service. Dropping
@@ -400,18 +460,16 @@ void routing_resolve(struct routing *routing)
         container->definer = container;
         container->first_named = NULL;
         container->labels->has_renamed = false;
-        if (!container_passes(routing, container, CONFLICT_ROUTE))
+        if (!container_passes(routing, container, CONFLICT_ROUTE) ||
+            (routing->verifies_names && !container_passes_spelling(routing, container)))
             continue;
         for (size_t k = 0; k < container->labels->count; k++)
             if (container->labels->all[k].kind >= LABEL_ROUTER)
                 claim_add(routing, container->labels->all[k].name_hash, container);
     }
-    for (size_t i = 0; i < routing->count; i++) {
-        struct container *container = routing->all[i];
-
-        if (container->definer != NULL && container_passes(routing, container, CONFLICT_SHARED))
-            claim_add(routing, claim_hash_of_service(container->service), container);
-    }
+    for (size_t i = 0; i < routing->count; i++)
+        if (routing->all[i]->definer != NULL)
+            (void)container_passes(routing, routing->all[i], CONFLICT_SHARED);
     group_assign_all(routing, false);
     group_assign_all(routing, true);
     for (size_t i = 0; i < routing->count; i++) {
@@ -423,6 +481,13 @@ void routing_resolve(struct routing *routing)
         container->logged_conflict = 0;
         clash_log_replaced(routing, container);
         group_publish(routing, container);
+    }
+    for (size_t i = 0; i < routing->count && !routing->verifies_names; i++) {
+        struct container *one = routing->all[i];
+
+        if (one->definer != NULL)
+            clash_log_unverified(routing, one,
+                                 one->definer == one || container_is_replica(one, one->definer));
     }
     outcome_note_changes(routing);
 }
@@ -437,11 +502,6 @@ bool routing_defines(const struct routing *routing, uint64_t name_hash, bool is_
 bool routing_is_unchanged(const struct routing *routing, unsigned part, uint64_t generation)
 {
     return routing->changed[part] <= generation;
-}
-
-bool routing_has_service(const struct routing *routing, struct span service)
-{
-    return claim_find(routing, claim_hash_of_service(service)) != NULL;
 }
 
 const struct labels *routing_of_peer(const struct routing *routing, const struct view *view,

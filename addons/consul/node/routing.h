@@ -17,6 +17,7 @@ struct routing {
     size_t sorted_count; /* this many at the start are sorted by age */
     struct table claims; /* struct claim, by the hash of a name or of a service */
     bool is_strict;      /* --consul-mode; set it before routing_load */
+    bool verifies_names; /* --consul-verify-names; likewise */
     bool is_following, is_loaded;
     struct blob *last_loaded;
     uint64_t generation, resolved_generation; /* the first counts changes of containers */
@@ -34,8 +35,6 @@ void routing_resolve(struct routing *);
 /* Returns true if, since `generation`, routing_resolve has changed nothing for the services in this
  * part of the view (struct view_stamp). */
 bool routing_is_unchanged(const struct routing *, unsigned part, uint64_t generation);
-/* Returns true if the service has an accepted container. */
-bool routing_has_service(const struct routing *, struct span service);
 /* Returns true if this kind of client (loopback.h) gets a definition of the name. */
 bool routing_defines(const struct routing *, uint64_t name_hash, bool is_external);
 /* Return the labels that apply to a container, and those that define the name of a LABEL_SHARED

@@ -104,12 +104,12 @@ static void scan_put_key(struct scan *scan, struct span name)
 }
 
 /* Adds the instance's tags to those of its service. Traefik would skip a whole service that has
- * TAG_DISABLED, so that tag is left out if another instance has routes, or if the service is not
- * the peer's first archetype. */
+ * TAG_DISABLED, so that tag waits for the end of the section, and is added only if all instances
+ * have it. One whose first archetype is another service does not count. */
 static void scan_merge_tags(struct scan *scan, const struct api *api, struct span service,
                             bool is_first)
 {
-    bool stays_enabled = !is_first || routing_has_service(scan->routing, service);
+    bool is_disabled = false;
     struct span tag;
 
     if (!scan->is_listed) {
@@ -118,9 +118,12 @@ static void scan_merge_tags(struct scan *scan, const struct api *api, struct spa
         scan->is_listed = true;
     }
     for (size_t at = 0; tags_next(&scan->tags, &at, &tag);)
-        if (!(stays_enabled && ascii_equal_nocase(tag, span_of_text(TAG_DISABLED))) &&
-            scan_set_add(&scan->listed_tags, view_hash(&api->view, tag)))
+        if (ascii_equal_nocase(tag, span_of_text(TAG_DISABLED)))
+            is_disabled = true;
+        else if (scan_set_add(&scan->listed_tags, view_hash(&api->view, tag)))
             writer_text(&scan->json, tag);
+    scan->section.has_disabled |= is_disabled && is_first;
+    scan->section.has_enabled |= !is_disabled;
 }
 
 /* Keeps the earlier of two times, where 0 means never. */
@@ -279,6 +282,8 @@ static bool scan_write_section(struct scan *scan, const struct api *api, uint64_
     scan->is_graded = true;
     if (!scan_pass(scan, api, peers, scan_put, until_us))
         return false;
+    if (scan->section.has_disabled && !scan->section.has_enabled)
+        writer_text(&scan->json, span_of_text(TAG_DISABLED));
     if (scan->is_listed)
         writer_array_close(&scan->json);
     table_free(&scan->listed_tags);

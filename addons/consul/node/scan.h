@@ -42,6 +42,7 @@ struct scan {
     /* The current service's part of the body, if the cache did not have it. */
     struct scan_section {
         bool is_begun, is_cacheable, uses_routing;
+        bool has_disabled, has_enabled; /* see scan_merge_tags */
         uint64_t expires_ms;
         size_t offset;
     } section;

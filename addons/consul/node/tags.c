@@ -5,7 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "addons/consul/node/reference.h"
+#include "addons/consul/node/dependency.h"
 #include "base/mem.h"
 
 #define SUFFIX_BYTES sizeof "-0123456789abcdef"
@@ -56,6 +56,18 @@ static const char *tags_suffix(const struct labels *labels, uint64_t name_hash,
     return out;
 }
 
+/* Returns true if NAME@docker is to mean the catalogue's NAME. With --consul-verify-names, only the
+ * container's own definition counts. Even one on Traefik's host may be the wrong one, because the
+ * intended one can be in a container without a published port, which no node knows of. */
+static bool tags_drop_provider(const struct tag_writer *writer, const struct labels *labels,
+                               const struct reference *reference)
+{
+    return reference->is_docker &&
+           (writer->routing->verifies_names
+                ? !reference_is_foreign(labels, reference)
+                : routing_defines(writer->routing, reference->name_hash, writer->is_external));
+}
+
 /* Adds one of `labels`, and points its references at the names that the catalogue has. */
 static void tags_add_label(const struct tag_writer *writer, const struct labels *labels,
                            const struct label *label)
@@ -67,12 +79,10 @@ static void tags_add_label(const struct tag_writer *writer, const struct labels 
 
     tag_add(tags, label->key, "=", span_of(NULL, 0));
     while ((labels->has_provider || labels->has_renamed) && reference_next(label, &at, &one)) {
-        bool may_be_own = one.is_docker || one.provider.len == 0 ||
-                          span_equal(one.provider, span_of_text("@consulcatalog"));
-        const char *suffix = may_be_own ? tags_suffix(labels, one.name_hash, room) : "";
+        const char *suffix =
+            reference_may_be_in_catalogue(&one) ? tags_suffix(labels, one.name_hash, room) : "";
 
-        if (*suffix == '\0' && !(one.is_docker && routing_defines(writer->routing, one.name_hash,
-                                                                  writer->is_external)))
+        if (*suffix == '\0' && !tags_drop_provider(writer, labels, &one))
             continue;
         buffer_add(tags, label->value.data + copied, at - one.provider.len - copied);
         buffer_add_text(tags, suffix);
@@ -124,6 +134,37 @@ static void tags_add_service(const struct tag_writer *writer, const struct label
         tags_add_server_field(writer, label, "weight", weight);
 }
 
+static void tags_add_shared(const struct tag_writer *writer, const struct labels *owner,
+                            uint64_t name_hash)
+{
+    for (const struct label *one = owner->all; one < owner->all + owner->count; one++)
+        if (one->name_hash == name_hash)
+            tags_add_label(writer, owner, one);
+}
+
+/* A middleware that nobody defines admits only the broadcast address, which no client has. */
+static void tags_add_dependencies(const struct tag_writer *writer)
+{
+    struct dependency *all;
+    size_t count = dependency_collect(writer->routing, writer->definition, &all);
+    struct buffer key;
+
+    for (size_t i = 0; i < count; i++) {
+        if (all[i].owner != NULL) {
+            tags_add_shared(writer, all[i].owner->labels, all[i].reference.name_hash);
+            continue;
+        }
+        buffer_init(&key, SIZE_MAX / 2);
+        buffer_add_text(&key,
+                        all[i].is_http ? "traefik.http.middlewares." : "traefik.tcp.middlewares.");
+        buffer_add_span(&key, all[i].reference.name);
+        tag_add(writer->tags, buffer_span(&key),
+                ".ipallowlist.sourcerange=", span_of_text("255.255.255.255/32"));
+        buffer_free(&key);
+    }
+    mem_free(all);
+}
+
 /* Adds the definition of the instance's service. A shared name is repeated in each service that
  * defines it, because Traefik forgets the labels of instances that get no traffic. */
 static void tags_add_definition(const struct tag_writer *writer)
@@ -138,16 +179,19 @@ static void tags_add_definition(const struct tag_writer *writer)
         if (label->kind == LABEL_SERVICE) {
             tags_add_service(writer, label, first == label);
         } else if (label->kind == LABEL_SHARED && first == label) {
-            const struct labels *owner = routing_of_name(writer->routing, label);
-
-            for (const struct label *one = owner->all; one < owner->all + owner->count; one++)
-                if (one->name_hash == label->name_hash)
-                    tags_add_label(writer, owner, one);
+            tags_add_shared(writer, routing_of_name(writer->routing, label), label->name_hash);
         } else if (label->kind == LABEL_SETTING ||
                    (label->kind == LABEL_ROUTER && !label->is_implicit)) {
             tags_add_label(writer, definition, label);
         }
     }
+    tags_add_dependencies(writer);
+    /* Replicas get their definer's names, or the default rule would define their router twice. */
+    if (definition->container.len > 0)
+        tag_add(writer->tags, span_of_text("traefik.aurora.container"), "=", definition->container);
+    if (definition->compose_service.len > 0)
+        tag_add(writer->tags, span_of_text("traefik.aurora.compose-service"), "=",
+                definition->compose_service);
 }
 
 /* Labels for Traefik count only in the peer's first archetype. Otherwise, each further one would

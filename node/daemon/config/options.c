@@ -213,6 +213,11 @@ SETTER(consul_mode)
     return config->is_consul_strict || strcasecmp(value, "archetypes") == 0;
 }
 
+SETTER(consul_verify_names)
+{
+    return take_switch(&config->verifies_consul_names, value);
+}
+
 SETTER(log_level)
 {
     /* Consul's names for the levels. */
@@ -523,6 +528,10 @@ const struct option options[] = {
      "What the catalogue lists. strict: each instance once, with its health, as in Consul. "
      "archetypes: a service for every archetype, with last resorts.",
      "archetypes", .expected = "strict or archetypes", .set = set_consul_mode},
+    {NULL, "consul-verify-names", "on|off",
+     "Give no Traefik routes to a container that reuses a router's or service's name for other "
+     "requests, and let no other host redefine NAME@docker. This requires --consul-mode strict.",
+     "off", .expected = "on or off", .set = set_consul_verify_names},
     {NULL, "strict-models", "on|off",
      "Refuse requests for a model that no server lists, instead of passing them to any server.",
      "off", .expected = "on or off", .set = set_strict_models},

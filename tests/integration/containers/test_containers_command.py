@@ -91,6 +91,28 @@ def test_labelled_containers_are_listed_at_their_published_ports(
     assert not command.lines("warning")
 
 
+@pytest.mark.uses_addons
+def test_only_routed_containers_get_name_tags_and_left_out_labels_disable(
+    node: Node, engine: MockEngine, start: Start
+) -> None:
+    for name in "shop-web-1", "shop-web-2":
+        engine.run(name, {**compose_labels("shop", "web"), "traefik.enable": "true"})
+    engine.run("off", {**compose_labels("shop", "off"), **WEB, "traefik.enable": "false"})
+    engine.run("plain", {**compose_labels("shop", "plain"), **WEB, "traefik.docker.network": "n"})
+    engine.run("idle", {"aurora.service": "idle", "traefik.http.routers.r.middlewares": "auth"})
+    start(node)
+    wait_listed(node, "shop-web-1", "shop-web-2", "off", "plain", "idle")
+    services = node.get("/v1/catalog/services").json()
+    _, container, service = services.pop("shop-web")
+    assert container[:-1] == "traefik.aurora.container=shop-web-"
+    assert service == "traefik.aurora.compose-service=web"
+    assert services == {"web": [], "idle": ["traefik.enable=false"]}
+    instances = node.get("/v1/catalog/service/web").json()
+    assert [one["ServiceTags"] for one in instances] == [["traefik.enable=false"], []]
+    assert node.stop() == 0
+    assert not node.said("consul.label_replaced") and not node.said("consul.name_unverified")
+
+
 def test_health_ports_and_names_follow_the_engine(
     node: Node, engine: MockEngine, start: Start
 ) -> None:
@@ -245,7 +267,8 @@ def test_bad_containers_are_named_and_harm_no_other(
     command = start(node)
     listed = wait_listed(node, *unrouted, *routed, "good")
     assert listed["n0-good"]["metadata"]["labels"] == text
-    assert {name for name, peer in listed.items() if "labels" not in peer["metadata"]} == {
+    assert {name for name, peer in listed.items()
+            if peer["metadata"]["labels"] == {"traefik.enable": "false"}} == {
         f"n0-{name}" for name in unrouted}  # fmt: skip
     for name, (label, _) in cases.items():
         assert len(command.lines("warning", f"container {name}:", label)) == 1

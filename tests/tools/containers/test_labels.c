@@ -110,14 +110,16 @@ static void expect_routing(const struct draw *draw, const json_t *metadata, cons
     json_auto_t *wanted = json_pack(
         "{s:s, s:s, s:o*}", "traefik.enable", "true", HEADER_LABEL, draw->text, PORT_LABEL,
         draw->traefik_port ? json_sprintf("%d", draw->traefik_port + HOST_OFFSET) : NULL);
+    json_auto_t *disabled = json_pack("{s:s}", "traefik.enable", "false");
+    bool is_disabled = json_equal(labels, disabled);
     size_t bytes = json_dumpb(wanted, NULL, 0, JSON_COMPACT);
 
     cr_assert_leq(json_dumpb(metadata, NULL, 0, JSON_COMPACT), PEER_METADATA_MAX_BYTES);
     if (!draw->is_enabled)
-        cr_assert_null(labels);
+        cr_assert(is_disabled);
     else if (draw->traefik_port != 0 && !draw->is_published[draw->traefik_port - FIRST_PORT])
-        cr_assert(labels == NULL && mentions(warnings, PORT_LABEL));
-    else if (labels == NULL)
+        cr_assert(is_disabled && mentions(warnings, PORT_LABEL));
+    else if (is_disabled)
         cr_assert(bytes > PEER_METADATA_MAX_BYTES - 200 && mentions(warnings, HEADER_LABEL));
     else
         cr_assert(json_equal(labels, wanted) &&
@@ -229,4 +231,35 @@ Test(container_labels, traefiks_health_check_never_reaches_another_port_of_the_h
         cr_assert_eq(json_array_size(warnings), published == 81 ? 0 : 1);
         cr_assert_eq(mentions(warnings, CHECK_LABEL "port"), published != 81);
     }
+}
+
+/* Returns the metadata of a routed container whose rule has this length. */
+static json_t *metadata_with_rule(int len, const char *compose_service, json_t *warnings)
+{
+    json_auto_t *container =
+        json_pack("{s:s, s:{s:{s:s, s:o, s:s*}}, s:{s:{s:[{s:s}]}}}", "Name", "/one", "Config",
+                  "Labels", "traefik.enable", "true", "traefik.http.routers.r.rule",
+                  json_sprintf("%*s", len, ""), "com.docker.compose.service", compose_service,
+                  "NetworkSettings", "Ports", "81/tcp", "HostPort", "81");
+    json_auto_t *body = labels_registration(container, container, "h", warnings);
+
+    return json_incref(json_object_get(body, "metadata"));
+}
+
+Test(container_labels, compose_names_go_first_at_the_size_limit)
+{
+    unsigned named = 0, unnamed = 0;
+
+    for (int len = PEER_METADATA_MAX_BYTES - 400; len < PEER_METADATA_MAX_BYTES; len++) {
+        json_auto_t *warnings = json_array(), *plain_warnings = json_array();
+        json_auto_t *metadata = metadata_with_rule(len, "web", warnings);
+        json_auto_t *plain = metadata_with_rule(len, NULL, plain_warnings);
+        bool is_named = json_object_del(metadata, "compose_service") == 0;
+
+        cr_assert(json_equal(metadata, plain) && json_equal(warnings, plain_warnings));
+        cr_assert(!is_named || json_array_size(warnings) == 0);
+        named += is_named;
+        unnamed += !is_named && json_array_size(warnings) == 0;
+    }
+    cr_assert(named > 0 && unnamed == strlen(",'compose_service':'web'"));
 }

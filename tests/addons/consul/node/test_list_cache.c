@@ -52,7 +52,8 @@ static void peer_change(void)
 static struct scan_result list_scan(const struct parameters *wanted, struct list_cache *used,
                                     bool is_disturbed)
 {
-    struct routing fresh = {.is_strict = routing.is_strict},
+    struct routing fresh = {.is_strict = routing.is_strict,
+                            .verifies_names = routing.verifies_names},
                    *chosen = used != NULL ? &routing : &fresh;
     struct scan scan;
 
@@ -114,6 +115,12 @@ Test(consul_cache, lists_equal_uncached_ones)
 Test(consul_cache, strict_lists_equal_uncached_ones)
 {
     stage->api.options.is_consul_strict = routing.is_strict = true;
+    lists_compare_during_changes();
+}
+
+Test(consul_cache, lists_with_verified_names_equal_uncached_ones)
+{
+    stage->api.options.is_consul_strict = routing.is_strict = routing.verifies_names = true;
     lists_compare_during_changes();
 }
 

@@ -1,0 +1,154 @@
+# SPDX-License-Identifier: Apache-2.0
+"""With the guide's settings, a name alone never connects two containers."""
+
+from __future__ import annotations
+
+import os
+
+import pytest
+
+from harness import Cluster, Node
+from stacks import Labels, Stacks, guide_options, predict
+from test_consul_labels import (BLOG, CHAIN, DISABLED, ENABLED, PORT, RULE, USERS, container,
+                                labels_of)  # fmt: skip
+from test_consul_labels import fixture_strict  # noqa: F401  (fixture)
+from test_consul_routes import add, report
+
+pytestmark = pytest.mark.uses_addons
+
+STEPS = 5000 if os.environ.get("AURORA_TEST_SEEDS") == "all" else 400
+ENTRY, PARENT = RULE.replace("rule", "entryPoints"), RULE.replace("rule", "parentRefs")
+MANY = ",".join(map(str, range(17)))
+ADMIN = {BLOG: "B", PORT: "2", PORT.replace("shop", "admin"): "1"}
+
+
+@pytest.fixture(name="guided")
+def fixture_guided(cluster: Cluster) -> Node:
+    return cluster.add("guided", guide_options()).wait_converged()
+
+
+def test_requests_reach_only_containers_that_ask_for_them(guided: Node) -> None:
+    stacks, served, shared = Stacks(guided), 0, 0
+    for _ in stacks.steps(STEPS):
+        results = predict(guided)
+        assert not stacks.violations(results), stacks.running
+        served += any(results.values())
+        shared += any(len(found) > 1 for found in results.values())
+    assert served > STEPS / 2 and shared > STEPS / 20
+    assert guided.stop() == 0 and not guided.said("consul.name_unverified")
+
+
+def test_the_same_property_fails_without_the_option(strict: Node) -> None:
+    stacks = Stacks(strict)
+    assert any(stacks.violations(predict(strict)) for _ in stacks.steps(STEPS))
+
+
+def test_replica_has_every_rule_on_the_same_entry_points(guided: Node) -> None:
+    for old, new, is_replica in [
+        ({RULE: "A"}, {RULE: "B"}, False),
+        ({RULE: "A"}, {RULE: "A", CHAIN: "auth"}, True),
+        ({RULE: "A(`x`) || B"}, {RULE: "C||B||A( `x` )"}, True),
+        ({RULE: "A || B"}, {RULE: "A", BLOG: "B"}, True),
+        ({RULE: "A || B"}, {RULE: "A"}, False),
+        ({RULE: "A"}, {RULE: "C && (B || A || D)"}, False),
+        ({RULE: "A"}, {RULE: "B(`)||A||(`)"}, False),
+        ({RULE: "A"}, {RULE: r'B("\")||A||(")'}, False),
+        ({RULE: "A(`x y`)"}, {RULE: "A(`xy`)"}, False),
+        ({RULE: "A", ENTRY: "x"}, {RULE: "A", ENTRY.lower(): "y, x"}, True),
+        ({RULE: "A"}, {RULE: "A", ENTRY: "x"}, False),
+        ({RULE: "A", ENTRY: MANY}, {RULE: "A || B", ENTRY: MANY}, True),
+        ({RULE: "A", ENTRY: MANY}, {RULE: "A", ENTRY: f"x{MANY}"}, False),
+        ({RULE: "A", PARENT: "x@file"}, {RULE: "A", PARENT: "y@file"}, False),
+        ({RULE: "A", "traefik.tags": "public"}, {RULE: "A", "traefik.tags": "private"}, False),
+        ({RULE: "A", PORT: "1"}, {BLOG: "A", PORT: "2"}, True),
+        ({RULE: "A", PORT: "1"}, {RULE.replace("http", "tcp"): "A", PORT: "2"}, False),
+        ({RULE: "A", PORT: "1"}, {RULE: "A", **ADMIN}, True),
+        ({RULE: "A"}, {RULE: "A", **ADMIN}, False),
+        ({RULE: "A"}, {}, True),
+        ({PORT: "1"}, {BLOG: "A", PORT: "2"}, False),
+    ]:  # fmt: skip
+        container(guided, "old", "shop", 1, old)
+        container(guided, "new", "shop", 2, new)
+        found = labels_of(guided, "shop")
+        inherited = {**found["old"], **({PORT: "2"} if PORT in old else {})}
+        assert found["old"] == {**ENABLED, **old}
+        assert found["new"] == (inherited if is_replica else DISABLED), new
+
+
+def test_sites_with_one_rule_but_their_own_routers_keep_their_logins(guided: Node) -> None:
+    container(guided, "open", "shop", 1, {BLOG: "A"})
+    container(guided, "closed", "shop", 2, {RULE: "A", CHAIN: "auth@file"})
+    assert labels_of(guided, "shop")["closed"][CHAIN] == "auth@file"
+
+
+def test_changed_rule_takes_over_when_the_last_old_instance_stops(guided: Node) -> None:
+    container(guided, "old", "shop", 1, {RULE: "A || B"})
+    container(guided, "new", "shop", 2, {RULE: "A"})
+    report(guided, "old", maintenance=True)
+    assert labels_of(guided, "shop")["new"] == DISABLED
+    assert "traefik.enable=false" not in guided.get("/v1/catalog/services").json()["shop"]
+    assert guided.session.delete(guided.url("/v1/peers/old"), timeout=5).ok
+    assert labels_of(guided, "shop") == {"new": {**ENABLED, RULE: "A"}}
+    assert guided.stop() == 0
+    (line,) = guided.said("consul.name_conflict")
+    assert "peer_id=new" in line and "owner=old" in line
+
+
+def test_services_that_differ_only_in_case_share_no_implicit_service(guided: Node) -> None:
+    container(guided, "closed", "shop", 1, {RULE: "A", CHAIN: "auth@file"})
+    container(guided, "open", "Shop", 2, {})
+    assert labels_of(guided, "Shop")["open"] == DISABLED
+
+
+def test_shared_chain_cannot_redefine_a_docker_name(guided: Node) -> None:
+    key = "traefik.http.middlewares.all.chain.middlewares"
+    container(guided, "a", "photos", 1, {key: "auth@docker", USERS: "guest"})
+    container(guided, "b", "admin", 2, {key: "auth@docker", CHAIN: "all"})
+    assert labels_of(guided, "photos")["a"][key] == "auth"
+    assert labels_of(guided, "admin")["b"] == DISABLED
+
+
+def test_container_with_two_routers_carries_the_middlewares_that_it_uses(guided: Node) -> None:
+    key = "traefik.http.middlewares.all.chain.middlewares"
+    own = {RULE: "A", BLOG: "B", CHAIN: "all,x@file,y@docker", BLOG.replace("rule", "service"): "z"}
+    container(guided, "a", "shop", 1, own)
+    container(guided, "b", "chain", 2, {key: "auth,all"})
+    added = set(labels_of(guided, "shop")["a"]) - {*ENABLED, *own}
+    assert added == {key, "traefik.http.middlewares.auth.ipallowlist.sourcerange"}
+    container(guided, "c", "login", 3, {USERS: "ada"})
+    assert labels_of(guided, "shop")["a"] == {**ENABLED, **own, key: "auth,all", USERS: "ada"}
+
+
+def test_without_the_option_routes_stay_and_a_warning_names_it(strict: Node) -> None:
+    container(strict, "live", "shop", 1, {RULE: "A", CHAIN: "auth@docker"})
+    container(strict, "wider", "shop", 2, {RULE: "A || C"})
+    container(strict, "staging", "shop", 3, {RULE: "B"})
+    container(strict, "local", "login", 4, {USERS: "ada"}, address="127.0.0.1")
+    assert labels_of(strict, "shop")["staging"] == {**ENABLED, RULE: "A", CHAIN: "auth"}
+    container(strict, "photos", "photos", 3, {USERS: "guest"})
+    report(strict, "staging", weight=2)
+    assert labels_of(strict, "shop")["live"][CHAIN] == "auth"
+    assert strict.stop() == 0
+    merged, redefined = strict.said("consul.name_unverified")
+    assert "peer_id=staging owner=live" in merged and "peer_id=live owner=photos" in redefined
+    assert "consul-verify-names" in merged and "consul-verify-names" in redefined
+
+
+def test_default_rule_needs_equal_names_apart_from_the_replica_number(guided: Node) -> None:
+    def start(peer: str, name: str, service: str, labels: Labels) -> None:
+        add(guided, peer, "shop", metadata={
+            "container": name, "compose_project": "p", "compose_service": service,
+            "created": "2026-01-01T00:00:00Z", "labels": {**ENABLED, **labels}})  # fmt: skip
+
+    for labels in {}, {ENTRY: "x"}, {RULE: "A"}:
+        for old, new, service, is_replica in [
+            ("p-web-1", "p-web-12", "web", True), ("p_web_1", "p_web_2", "web", True),
+            ("blog", "blog", "web", True), ("blog", "blog", "api", False),
+            ("my-web-1", "my-web-2", "web", False), ("p-web-1", "p-web-b", "web", False),
+        ]:  # fmt: skip
+            start("a", old, "web", labels)
+            start("b", new, service, labels)
+            tags = {**ENABLED, **labels, "traefik.aurora.container": old,
+                    "traefik.aurora.compose-service": "web"}  # fmt: skip
+            assert labels_of(guided, "shop") == {
+                "a": tags, "b": tags if is_replica or RULE in labels else DISABLED}, new
