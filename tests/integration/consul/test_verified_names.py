@@ -7,7 +7,7 @@ import os
 
 import pytest
 
-from harness import Cluster, Node
+from harness import Cluster, Node, wait_until
 from stacks import Labels, Stacks, guide_options, predict
 from test_consul_labels import (BLOG, CHAIN, DISABLED, ENABLED, PORT, RULE, USERS, container,
                                 labels_of)  # fmt: skip
@@ -92,6 +92,16 @@ def test_changed_rule_takes_over_when_the_last_old_instance_stops(guided: Node) 
     assert guided.stop() == 0
     (line,) = guided.said("consul.name_conflict")
     assert "peer_id=new" in line and "owner=old" in line
+
+
+def test_orphan_keeps_its_names(cluster: Cluster, guided: Node) -> None:
+    other = cluster.add("other", ["--seed", guided.gossip]).wait_converged()
+    container(other, "live", "shop", 1, {RULE: "A"})
+    container(guided, "staging", "shop", 2, {RULE: "B"})
+    cluster.wait_views_equal()
+    other.kill()
+    wait_until(lambda: "node is gone" in guided.get("/v1/health/checks/shop").text, 60, "orphaned")
+    assert labels_of(guided, "shop") == {"live": {**ENABLED, RULE: "A"}, "staging": DISABLED}
 
 
 def test_services_that_differ_only_in_case_share_no_implicit_service(guided: Node) -> None:

@@ -52,6 +52,17 @@ def test_no_request_fails_with_the_drain(site: Site, operation: str) -> None:
     assert not site.losses()
 
 
+def test_no_request_fails_while_a_rule_is_replaced(site: Site) -> None:
+    """The new instances are no replicas, and wait until the last old one stops."""
+    rule = "Host(`shop.example.com`) && PathPrefix(`/`)"
+    with Load(site.h2) as load:
+        site.deploy(site.h1, 2, rule=rule)
+        load.wait_served_by(site.running(site.h2))
+        site.deploy(site.h2, 1, rule=rule)
+        load.wait_served_by(site.running())
+    assert not load.failures()
+
+
 def test_an_engine_that_shuts_down_still_drains(site: Site) -> None:
     """Its socket is closed by then, so only a signal to the process itself can stop the server."""
     site.h1.do("docker update --restart no $(docker ps -q)")  # a restart would clear the exit codes
