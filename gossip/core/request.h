@@ -216,7 +216,7 @@ struct gossip_reply {
     enum gossip_result result;
     bool has_revived;               /* the heartbeat has listed an expired peer again */
     bool has_set_maintenance_aside; /* the ID was in maintenance for another service */
-    /* For RESULT_INVALID, the invalid field's name in the HTTP API. Otherwise NULL. */
+    /* The HTTP API's name for an invalid field, or "deletions" at that quota. Otherwise NULL. */
     const char *field;
     struct blob *record;    /* the peer's record, or NULL if this node does not have it */
     struct span archetype;  /* for RESULT_FORBIDDEN, the refused one; points into `record` */

@@ -44,7 +44,7 @@ struct narrator {
     SLIST_HEAD(, known) all;
     uint64_t unlisted_count; /* visible peers that are internal (unlisted.h) */
     bool was_told, was_converged, was_cut_off;
-    bool has_warned_of_quota;
+    bool has_warned_of_quota, has_warned_of_deletions;
     bool watches_access; /* until the warning of narrator_watch_access has been logged */
     LIST_HEAD(, dialect_count) dialects;
     enum mixture_kind mixture;
@@ -429,10 +429,26 @@ static void narrate_quota(struct narrator *narrator, const struct gossip_status 
     narrator->has_warned_of_quota = percent >= (narrator->has_warned_of_quota ? 80 : 90);
 }
 
+/* Warns at 80 % of the limit, and again only after the number has fallen below 70 %. */
+static void narrate_deletions(struct narrator *narrator, const struct gossip_status *status)
+{
+    uint64_t percent = 100 * status->deletions_held / DELETIONS_MAX;
+    bool is_near = percent >= (narrator->has_warned_of_deletions ? 70 : 80);
+
+    if (is_near && !narrator->has_warned_of_deletions)
+        log_say(LOG_LEVEL_WARNING, "deletions.quota",
+                "the remembered deregistrations and expiries are near their limit, at which new "
+                "peer IDs are refused; let short-lived peers reuse their IDs",
+                log_number("deletions", status->deletions_held),
+                log_number("limit", DELETIONS_MAX));
+    narrator->has_warned_of_deletions = is_near;
+}
+
 static void narrate_status(struct narrator *narrator, const struct gossip_status *status)
 {
     narrate_version(narrator, status);
     narrate_quota(narrator, status);
+    narrate_deletions(narrator, status);
     if (status->cut_off != narrator->was_cut_off)
         log_say(status->cut_off ? LOG_LEVEL_WARNING : LOG_LEVEL_INFO,
                 status->cut_off ? "cut_off" : "reconnected",

@@ -208,8 +208,7 @@ static const struct refusal refusals[RESULTS] = {
                            "reserved for addresses with few peers"},
     [RESULT_QUOTA_CLUSTER] = {429, 60,
                               "quota: the cluster has reached its peer limit; any remaining "
-                              "capacity is reserved for addresses with few peers. Recently removed "
-                              "peers have a limit too: see the metric aurora_deletions"},
+                              "capacity is reserved for addresses with few peers."},
     [RESULT_BUSY] = {503, 1, "too many forwarded requests are in progress on this node; try again"},
     [RESULT_WRONG_TOKEN] = {403, 0, "token: does not match this peer's lease token"},
     [RESULT_TOKEN_NEEDED] = {401, 0,
@@ -330,7 +329,12 @@ static void answer_refusal(struct api *api, struct http_exchange *exchange,
         view_is_static_service(&api->view, peer_id_of(exchange)))
         refusal.text = "token: this peer is a static service, which only its node's configuration "
                        "can change; choose another peer_id";
-    if (reply->field != NULL) {
+    if (result == RESULT_QUOTA_CLUSTER && reply->field != NULL) {
+        static_assert(DELETIONS_MAX == 2000000, "the error states this limit");
+        refusal.text =
+            "quota: the cluster has reached its limit of 2,000,000 remembered deletions (see the "
+            "metric aurora_deletions); reuse a recent peer ID, or wait until some have run out";
+    } else if (reply->field != NULL) {
         snprintf(text, sizeof text, "%.40s: %s", reply->field, refusal.text);
         refusal.text = text;
     } else if (result == RESULT_FORBIDDEN && reply->archetype.len > 0) {

@@ -188,6 +188,15 @@ static void this_node(void)
     says(&event, "warning cut_off");
     status.cut_off = false;
     says(&event, "info reconnected");
+    for (int round = 0; round < 2; round++) {
+        status.deletions_held = 1599999;
+        says(&event, "");
+        status.deletions_held++;
+        says(&event, "warning deletions.quota");
+        says(&event, "");
+        status.deletions_held = 0;
+        says(&event, "");
+    }
     status.version_needed = PROTOCOL_VERSION + 1;
     says(&event, "error node.too_old");
     status.version_needed = 0;

@@ -397,6 +397,20 @@ Test(api_legacy, every_result_of_the_core_has_its_status)
     }
 }
 
+Test(api_legacy, error_names_the_limit_of_deletions)
+{
+    struct http_conn *conn =
+        conn_told("POST /register HTTP/1.1\r\nHost: n1\r\nContent-Length: 24\r\n\r\n"
+                  "{\"peer_id\":\"p\",\"port\":1}");
+
+    stage_reply(stage, RESULT_QUOTA_CLUSTER, "deletions");
+    char *answer = answer_heard(conn);
+    cr_assert_eq(answer_status(answer), 429);
+    cr_assert(strstr(answer, "\"quota: ") && strstr(answer, "2,000,000 remembered deletions"), "%s",
+              answer);
+    stage_disconnect(conn);
+}
+
 static void beat(struct http_conn *conn, char peer_id)
 {
     char text[128];
