@@ -9,6 +9,7 @@
 #include "gossip/core/core.h"
 #include "gossip/lease/lease.h"
 #include "gossip/records/conflict.h"
+#include "gossip/records/lapse.h"
 #include "gossip/records/loss.h"
 
 #define KEY_PREFIX    "ed25519:"
@@ -58,24 +59,28 @@ void inheritance_choose(const struct gossip *g, const struct peer_description *p
             return;
         uint8_t *room = out->reasons;
         out->displaced = *reports;
-        out->ttl_s = entry_order(peer_winner(g, registry_peer(g, peer->peer_id))).ttl_s;
+        const struct entry *end = peer_winner(g, registry_peer(g, peer->peer_id));
+        out->ttl_s = entry_order(end).ttl_s;
+        out->deregistered_ms = lapse_deregistered_ms(g, end);
         span_take(&out->displaced.values.reason, &room);
         span_take(&out->displaced.values.weight_reason, &room);
         decisions_replace(reports, (struct health_report){0});
     }
     for (size_t i = 0; i < own.count && !reports_have_decision(reports); i++) {
-        struct reports aside =
-            conflict_reports(g, registry_peer(g, aside_id(peer->peer_id, own.all[i], id)));
-        if (reports_have_decision(&aside)) {
+        const struct peer *holder = registry_peer(g, aside_id(peer->peer_id, own.all[i], id));
+        struct reports aside = conflict_reports(g, holder);
+        if (reports_have_decision(&aside) &&
+            !lapse_is_due(g, peer_winner(g, holder), g->now.wall_ms)) {
             decisions_replace(reports, aside.values);
             out->claimed = aside.owner;
         }
     }
 }
 
-/* Replaces what is set aside for each archetype of the reports' owner. */
+/* Replaces what is set aside for each archetype of the reports' owner. It takes the stamp of their
+ * deregistration, and lapses with that. Without one, it takes the next turn, which never lapses. */
 static void aside_write(struct gossip *g, struct span peer_id, struct reports reports,
-                        uint32_t ttl_s)
+                        uint32_t ttl_s, uint64_t deregistered_ms)
 {
     char id[ASIDE_ID_SIZE];
     reports.values.state = HEALTH_UNKNOWN;
@@ -88,7 +93,9 @@ static void aside_write(struct gossip *g, struct span peer_id, struct reports re
                                     .reports = reports,
                                     .exit = span_of_text(LOSS_STOPPED)};
         struct peer *peer = registry_peer(g, deletion.peer_id);
-        deletion.seq = conflict_write_seq(g, conflict_known_seq(g, peer));
+        deletion.seq = conflict_write_seq_at(g, conflict_known_seq(g, peer), deregistered_ms);
+        if (deregistered_ms == 0)
+            deletion.seq = conflict_adoption_seq(deletion.seq);
         for (size_t field = 0; field < REPORT_FIELDS; field++)
             deletion.reports.stamps[field] = seq_stamp(deletion.seq);
         lease_delete(g, peer, &deletion);
@@ -98,7 +105,8 @@ static void aside_write(struct gossip *g, struct span peer_id, struct reports re
 void inheritance_write(struct gossip *g, struct span peer_id, const struct inheritance *inheritance)
 {
     if (inheritance->claimed.count > 0)
-        aside_write(g, peer_id, (struct reports){.owner = inheritance->claimed}, PEER_TTL_MIN_S);
+        aside_write(g, peer_id, (struct reports){.owner = inheritance->claimed}, PEER_TTL_MIN_S, 0);
     if (inheritance->ttl_s > 0 && g->registry->deletes_held < g->config.deletions_max)
-        aside_write(g, peer_id, inheritance->displaced, inheritance->ttl_s);
+        aside_write(g, peer_id, inheritance->displaced, inheritance->ttl_s,
+                    inheritance->deregistered_ms);
 }

@@ -16,6 +16,7 @@ struct inheritance {
     struct archetype_hashes claimed; /* the owner of the decisions that the peer has taken back */
     struct reports displaced;        /* another service's decisions; they point into `reasons` */
     uint32_t ttl_s;                  /* for how long to keep those */
+    uint64_t deregistered_ms;        /* when their ten minutes began; 0 after an expiry */
     uint8_t reasons[2 * HEALTH_REASON_MAX_BYTES];
 };
 

@@ -18,6 +18,7 @@
 #include "gossip/lease/repeat.h"
 #include "gossip/membership/versions.h"
 #include "gossip/records/conflict.h"
+#include "gossip/records/lapse.h"
 #include "gossip/wire/health_data.h"
 #include "gossip/wire/peer_health.h"
 
@@ -140,6 +141,7 @@ static struct reports reports_inherited(const struct gossip *g, const struct pee
     if (is_same_peer || peer == NULL)
         return reports;
     bool keeps_decisions = peer_winner(g, peer)->is_delete &&
+                           !lapse_is_due(g, peer_winner(g, peer), g->now.wall_ms) &&
                            (!conflict_is_deregistered(g, peer) || conflict_exit(g, peer).len > 0);
     for (size_t i = 0; i < (keeps_decisions ? REPORT_MAINTENANCE : REPORT_FIELDS); i++)
         reports.stamps[i] += reports.stamps[i] != 0;
@@ -256,8 +258,10 @@ static bool entrant_check(struct gossip *g, struct entrant *entrant, size_t othe
     }
     reply->result = holder_check_quota(g, peer, registration->client, others);
     if (peer == NULL && !registration->is_automatic && registration->client != 0 &&
-        g->registry->deletes_held >= g->config.deletions_max)
+        g->registry->deletes_held >= g->config.deletions_max) {
         reply->result = RESULT_QUOTA_CLUSTER;
+        reply->field = "deletions"; /* tells this limit from that of peers */
+    }
     return reply->result == RESULT_OK;
 }
 

@@ -8,28 +8,14 @@
 #include "gossip/membership/health.h"
 #include "gossip/membership/members.h"
 #include "gossip/membership/versions.h"
+#include "gossip/records/lapse.h"
 #include "gossip/records/registry.h"
+#include "gossip/records/seq.h"
 #include "gossip/wire/health_data.h"
 #include "gossip/wire/peer_health.h"
 
-enum { TURN_ENDED = 0, TURN_STANDBY, TURN_FIRST };
-/* A lower seq counts milliseconds. They reach this value in the year 37,000, and stamps did in
- * January 1970. */
-#define STAMPED_FROM (UINT64_C(1) << 50)
 /* The time of a renewal is converted from the monotonic clock, which rounds it twice. */
 #define ROUNDING_MS 2
-
-static bool is_stamped(uint64_t seq)
-{
-    return seq >= STAMPED_FROM;
-}
-
-static uint64_t make_seq(uint64_t stamp, unsigned turn)
-{
-    /* Among operations that have reached the maximum, the home node with the higher tag wins. */
-    return stamp > seq_stamp(STATEMENT_NUMBER_MAX) ? STATEMENT_NUMBER_MAX
-                                                   : stamp << SEQ_TURN_BITS | turn;
-}
 
 /* Returns the seq that ends one lease on this record. In milliseconds, the first lease on a
  * registration has at least its time as seq. */
@@ -180,6 +166,7 @@ bool conflict_merge_reports(const struct gossip *g, const struct peer *peer,
     if (peer != NULL) {
         PEER_FOREACH(entry, g, peer) {
             struct reports other = entry_reports(entry);
+            lapse_apply(g, entry, &other);
             has_newer |= reports_merge(&newest, &other);
         }
     }

@@ -20,7 +20,8 @@
  *  5. A report or a change of maintenance keeps the seq, and has a stamp of its own (reports.h).
  *     Each lease takes the newest ones from all operations on its peer, even those that have lost.
  *     Maintenance and the weight also pass to the same service's next registration
- *     (inheritance.h), unless a client has deregistered the peer without an exit (loss.h).
+ *     (inheritance.h), unless a client has deregistered the peer without an exit (loss.h), or more
+ *     than ten minutes earlier (lapse.h).
  *  6. A deletion outlives its log (deletes.h). If it overrides a record that other nodes may still
  *     list, or has a decision that the record lacks, any node writes it again.
  *  7. Adoption pauses a health check. The node that was running it takes the peer back with the

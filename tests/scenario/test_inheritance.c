@@ -103,3 +103,105 @@ Test(inheritance, each_service_gets_its_own_decisions_and_no_others)
         scene_end();
     }
 }
+
+/* --- The ten minutes --- */
+
+enum { MINUTE_MS = 60000, LONG_TTL_S = 1200 };
+
+static const struct tenant db_decided = {{"db"}, true, 2}, db_fresh = {.names = {"db"}};
+
+/* Registers a peer whose deletion will last for twenty minutes, and makes both decisions. */
+static void long_lease_begin(void)
+{
+    struct gossip_registration registration = cluster_registration("p", LONG_TTL_S);
+
+    c = scene_of(NODES, 1);
+    dice = random_stream(cluster_seed(c), 'I');
+    registration.peer.archetype_count = 1;
+    registration.peer.archetypes[0] = span_of_text("db");
+    cr_assert_eq(cluster_register_as(c, 0, &registration), RESULT_OK);
+    cluster_run_for(c, SPREAD_MS);
+    send_anywhere((struct command){.kind = COMMAND_REPORT,
+                                   .change = {.maintenance = MAINTENANCE_ON, .weight = 2}});
+}
+
+static void stop(void)
+{
+    send_anywhere(
+        (struct command){.kind = COMMAND_DEREGISTER, .change.reason = span_of_text("stopped")});
+}
+
+static void wait_minutes(uint64_t minutes)
+{
+    cluster_run_for(c, minutes * MINUTE_MS);
+}
+
+static void other_service_visits(void)
+{
+    tenant_start(&(struct tenant){.names = {"web"}});
+    stop();
+}
+
+static void all_restart(void)
+{
+    cluster_crash_all(c);
+    cluster_start_all(c);
+}
+
+Test(inheritance, decisions_last_for_ten_minutes_from_the_deregistration)
+{
+    void (*const meanwhile[])(void) = {NULL, other_service_visits, all_restart};
+
+    for (size_t i = 0; i < 6; i++) {
+        bool is_late = i % 2 == 1;
+
+        long_lease_begin();
+        wait_minutes(2);
+        stop();
+        wait_minutes(5);
+        if (meanwhile[i / 2] != NULL)
+            meanwhile[i / 2]();
+        wait_minutes(is_late ? 5 : 4);
+        tenant_start(is_late ? &db_fresh : &db_decided);
+    }
+}
+
+Test(inheritance, inherited_decisions_do_not_lapse)
+{
+    long_lease_begin();
+    stop();
+    cluster_run_for(c, 10 * MINUTE_MS - 5 * SPREAD_MS);
+    for (int i = 0; i < 10; i++)
+        tenant_start(&db_decided);
+}
+
+Test(inheritance, decisions_last_as_long_as_an_expiry)
+{
+    for (int is_displaced = 0; is_displaced < 2; is_displaced++) {
+        long_lease_begin();
+        wait_minutes(21);
+        if (is_displaced)
+            other_service_visits();
+        wait_minutes(12);
+        tenant_start(&db_decided);
+    }
+}
+
+Test(inheritance, lapsed_decisions_do_not_reach_a_peer_whose_node_learns_of_them_later)
+{
+    struct gossip_registration registration = cluster_registration("p", LONG_TTL_S);
+
+    long_lease_begin();
+    stop();
+    wait_minutes(11);
+    cluster_crash(c, 2);
+    cluster_isolate(c, 2);
+    cluster_restart(c, 2, DISK_KEY_ONLY);
+    wait_minutes(1);
+    registration.peer.archetype_count = 1;
+    registration.peer.archetypes[0] = span_of_text("db");
+    cr_assert_eq(cluster_register_as(c, 2, &registration), RESULT_OK);
+    cluster_heal(c);
+    wait_minutes(2);
+    tenant_start(&db_fresh);
+}

@@ -208,6 +208,7 @@ Test(replacement, limit_of_deletions_rejects_only_unknown_peers)
         register_and_deregister(c, 0, id, 10);
     }
     cr_assert_eq(cluster_register_as(c, 1, &unknown), RESULT_QUOTA_CLUSTER);
+    cr_assert_str_eq(cluster_last_answer(c).field, "deletions");
     cr_assert_eq(cluster_deregister(c, 0, "web"), RESULT_OK);
     cr_assert_eq(cluster_status(c, 0).deletions_held, DELETIONS_LIMIT + 1);
     cr_assert_eq(cluster_register_as(c, 1, &known), RESULT_OK);
