@@ -23,7 +23,7 @@ static void bodies_on_log(struct gossip *g, struct member *from, struct span bod
     else if (message.type == WIRE_SPREAD_BATCH)
         spread_on_batch(g, from, &message);
     else if (message.type == WIRE_RANGE)
-        range_on_message(g, from, &message, reissue_has_saved(g, &message.range.batch));
+        range_on_message(g, from, &message, reissue_saved_mask(g, &message.range.batch));
     else
         drop_count(g, DROP_UNKNOWN_TYPE);
 }

@@ -208,7 +208,9 @@ static void time_pass(struct gossip *g, struct gossip_time now)
     uint64_t since_ms = timers_next_ms(&g->timers);
     if (since_ms < g->now.mono_ms)
         since_ms = g->now.mono_ms;
+    int64_t step_ms = (int64_t)((now.wall_ms - g->now.wall_ms) - (now.mono_ms - g->now.mono_ms));
     g->now = now;
+    deletes_follow_clock(g, step_ms);
     if (since_ms >= now.mono_ms)
         return;
     if (now.mono_ms - since_ms >= MASS_START_LATE_MS)

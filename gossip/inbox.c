@@ -129,7 +129,7 @@ static void inbox_dispatch(struct gossip *g, struct member *from, const struct a
     case WIRE_PULL: serve_pull(g, from, message); break;
     case WIRE_MANIFEST: manifest_on_message(g, from, message); break;
     case WIRE_RANGE:
-        range_on_message(g, from, message, reissue_has_saved(g, &message->range.batch));
+        range_on_message(g, from, message, reissue_saved_mask(g, &message->range.batch));
         break;
     case WIRE_HEAD_PULL: serve_head_pull(g, from, message); break;
     case WIRE_ROOT_PULL: serve_root_pull(g, from, message); break;

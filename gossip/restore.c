@@ -52,7 +52,7 @@ bool gossip_restore_deletion(struct gossip *g, struct span statement, uint64_t u
     /* More than the full time is left only if the wall clock has been set back. */
     uint64_t left_ms = until_wall_ms - g->now.wall_ms;
     uint64_t full_ms = registry_keep_ms(g, deletion.ttl_s);
-    deletes_keep(g, deletion, left_ms < full_ms ? left_ms : full_ms);
+    deletes_restore(g, statement, deletion, left_ms < full_ms ? left_ms : full_ms);
     if (!g->sync->is_first_done && deletion.home == g->tag &&
         left_ms + home_state_grace_ms(g, deletion.ttl_s) > full_ms)
         reissue_restore_deletion(g, statement);

@@ -18,7 +18,9 @@
 #include "gossip/records/conflict.h"
 #include "gossip/records/deletes.h"
 #include "gossip/records/head.h"
+#include "gossip/records/lapse.h"
 #include "gossip/records/operation.h"
+#include "gossip/records/saved_deletion.h"
 #include "gossip/records/sync.h"
 #include "gossip/records/sync_first.h"
 
@@ -130,21 +132,38 @@ static struct restored_lease *restored_find(const struct gossip *g, struct span 
     return restored == NULL ? NULL : restored_hashed(restored, hash_of_peer(g, peer_id), peer_id);
 }
 
-bool reissue_has_saved(const struct gossip *g, const struct wire_batch *batch)
+static bool was_on_disk(const struct gossip *g, struct span statement)
+{
+    struct operation_key key;
+    if (!operation_read(statement, &key))
+        return false;
+    if (key.kind != STATEMENT_DELETION) {
+        const struct restored_lease *lease = restored_find(g, key.peer_id);
+        return lease != NULL && span_equal(blob_span(lease->record), statement);
+    }
+    const struct peer *peer = registry_peer(g, key.peer_id);
+    const struct entry *kept = peer == NULL ? NULL : log_entry_of(g, &g->registry->kept, peer);
+    return kept != NULL && saved_deletion_is_identical(g, kept, statement);
+}
+
+uint64_t reissue_saved_mask(const struct gossip *g, const struct wire_batch *batch)
 {
     struct wire_list list = batch->statements;
     struct span statement;
-    struct operation_key key;
-    if (batch->home != g->tag)
-        return false;
-    while (list.count > 0) {
-        const struct restored_lease *lease = NULL;
-        if (wire_list_bin(&list, &statement) && operation_read(statement, &key))
-            lease = restored_find(g, key.peer_id);
-        if (lease == NULL || !span_equal(blob_span(lease->record), statement))
-            return false;
+    uint64_t saved = 0, unsaved = 0;
+    bool is_ours = batch->home == g->tag;
+    if (!is_ours && g->registry->kept.held_count == 0)
+        return 0;
+    for (uint32_t i = 0; list.count > 0; i++) {
+        if (!wire_list_bin(&list, &statement))
+            return 0;
+        if ((is_ours || statement_kind_of(statement) == STATEMENT_DELETION) &&
+            was_on_disk(g, statement))
+            saved |= operation_mask_bit(i);
+        else
+            unsaved |= operation_mask_bit(i);
     }
-    return true;
+    return unsaved == 0 ? STATEMENT_MASK_ALL : saved & ~unsaved;
 }
 
 bool reissue_lacks_peers(const struct gossip *g)
@@ -301,8 +320,13 @@ static void reissue_deletion(struct gossip *g, struct blob *saved)
     const struct entry *kept = peer == NULL ? NULL : log_entry_of(g, &g->registry->kept, peer);
     struct deletion deletion;
     if (kept != NULL && log_entry_of(g, g->registry->own, peer) == NULL && g->members->count > 1 &&
-        statement_read_deletion(blob_span(saved), &deletion))
+        statement_read_deletion(blob_span(saved), &deletion)) {
+        /* Nodes cannot recognize a reissued end of a lease, so it states only its remaining time.
+         */
+        if (lapse_deregistered_ms(g, kept) == 0 && entry_order(kept).ttl_s < deletion.ttl_s)
+            deletion.ttl_s = entry_order(kept).ttl_s;
         lease_delete(g, peer, &deletion);
+    }
     blob_release(saved);
 }
 

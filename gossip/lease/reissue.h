@@ -34,8 +34,9 @@ void reissue_free(struct gossip *);
 size_t reissue_count(const struct gossip *);
 /* Returns true while some of them are not listed in the meantime, or only briefly. */
 bool reissue_lacks_peers(const struct gossip *);
-/* Returns true if all statements in the batch are restored leases, which need no verification. */
-bool reissue_has_saved(const struct gossip *, const struct wire_batch *);
+/* Returns the mask (operation.h) of the batch's statements that are identical to restored leases or
+ * deletions. Their signatures can be verified later. */
+uint64_t reissue_saved_mask(const struct gossip *, const struct wire_batch *);
 /* Returns the record of a lease that has yet to be re-signed, or NULL if there are no more. */
 const struct blob *reissue_at(const struct gossip *, size_t index);
 /* Call this when a client sends a command for this peer. If the peer has a restored lease that has

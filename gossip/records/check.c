@@ -28,7 +28,8 @@ void check_release(struct gossip_check *check)
 
 bool check_is_quick(const struct gossip_check *check)
 {
-    return check->is_covered && !statement_may_name_key(check->message.range.batch.statements.rest);
+    return check->covered == STATEMENT_MASK_ALL &&
+           !statement_may_name_key(check->message.range.batch.statements.rest);
 }
 
 /* Verifies a range. May run in any thread, so this function must not access anything outside
@@ -37,7 +38,7 @@ void check_run(struct gossip_check *check)
 {
     struct log_signer signer = {&check->home, &check->scope, check->store, &check->last_root,
                                 &check->signatures};
-    operation_verify_all(&signer, &check->message.range.batch, check->known, check->is_covered,
+    operation_verify_all(&signer, &check->message.range.batch, check->known, check->covered,
                          &check->verified);
 }
 
@@ -64,7 +65,7 @@ bool check_is_crowded(const struct check_queue *checks)
 }
 
 bool check_add(struct gossip *g, const struct log *log, const struct member *from,
-               const struct wire_message *range, bool is_covered)
+               const struct wire_message *range, uint64_t covered)
 {
     struct check_queue *checks = g->checks;
     const struct wire_list *list = &range->range.batch.statements;
@@ -78,7 +79,7 @@ bool check_add(struct gossip *g, const struct log *log, const struct member *fro
     check->scope = g->scope;
     check->store = g->config.store;
     check->known = range->range.is_reset ? 0 : log->applied;
-    check->is_covered = is_covered;
+    check->covered = covered;
     check->from = from->life->tag;
     check->message = *range;
     check->message.range.batch.statements.rest = span_of(check->bytes, list->rest.len);

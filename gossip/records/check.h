@@ -25,9 +25,9 @@ struct gossip_check {
     uint64_t known;
     uint64_t from;               /* tag of the member that sent the range */
     struct wire_message message; /* the RANGE message, whose list points into `bytes` */
-    /* True if the home node has signed the range's hash in a MANIFEST. Its signatures on the
-     * individual records are then verified later. */
-    bool is_covered;
+    /* Mask of the statements whose home node's signature is verified later (operation.h), because a
+     * MANIFEST has the range's hash, or our disk had the same statement. */
+    uint64_t covered;
     bool is_done; /* true once the range has been verified; only accessed by the gossip thread */
     struct verified verified;
     uint8_t bytes[];
@@ -43,11 +43,10 @@ struct check_queue {
 };
 
 void check_free(struct gossip *);
-/* Queues a RANGE from member `from` for verification. If `is_covered` is true, the home node has
- * signed a hash of the whole range, so only the signatures of peers need to be verified. Returns
- * false if the queue is full. */
+/* Queues a RANGE from member `from` for verification. `covered` is as in struct gossip_check.
+ * Returns false if the queue is full. */
 bool check_add(struct gossip *, const struct log *, const struct member *from,
-               const struct wire_message *range, bool is_covered);
+               const struct wire_message *range, uint64_t covered);
 /* Returns true if so many ranges are waiting for verification that pulls should not request
  * more. */
 bool check_is_crowded(const struct check_queue *);

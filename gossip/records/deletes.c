@@ -15,14 +15,17 @@
 #include "gossip/records/operation.h"
 #include "gossip/records/registry.h"
 #include "gossip/records/reorder.h"
+#include "gossip/records/saved_deletion.h"
 #include "gossip/records/sync.h"
 
 #define STEP_SLOTS 4096
 #define STEP_MS    100
 /* After contact has resumed, comparing logs reveals within this time that ours is behind. */
 #define CATCH_UP_MS (2 * BEHIND_MS)
+/* A smaller step of the wall clock is not worth saving all deletions again. */
+#define CLOCK_STEP_MIN_MS 10000
 
-void deletes_keep(struct gossip *g, struct deletion deletion, uint64_t keep_ms)
+struct entry *deletes_keep(struct gossip *g, struct deletion deletion, uint64_t keep_ms)
 {
     struct log *kept = &g->registry->kept;
     const struct peer *peer = registry_peer(g, deletion.peer_id);
@@ -34,12 +37,14 @@ void deletes_keep(struct gossip *g, struct deletion deletion, uint64_t keep_ms)
         else if (reports_merge(&other.reports, &deletion.reports))
             deletion = other;
         else
-            return;
+            return NULL;
     }
     uint64_t keep_s = keep_ms / 1000 + PEER_TTL_MIN_S;
     deletion.ttl_s = keep_s < PEER_TTL_MAX_S ? (uint32_t)keep_s : PEER_TTL_MAX_S;
     deletion.version = ++kept->applied;
-    registry_entry_set(g, kept, statement_of_deletion(&deletion, NULL, NULL), 0);
+    bool is_merged = known != NULL;
+    peer = registry_entry_set(g, kept, statement_of_deletion(&deletion, NULL, NULL), 0);
+    return is_merged ? NULL : log_entry_of(g, kept, peer);
 }
 
 static uint64_t left_ms(const struct gossip *g, const struct entry *delete)
@@ -169,7 +174,11 @@ static bool step_log(struct gossip *g, struct log *log, size_t *budget)
     }
     for (; *budget > 0 && log->forget_next < log->slot_count; --*budget) {
         struct entry *entry = slot_entry(log, log->forget_next++);
-        if (entry == NULL || !entry->is_delete || !may_forget(g, log, entry))
+        if (entry == NULL || !entry->is_delete)
+            continue;
+        if (g->registry->is_saving_again && log != &g->registry->kept && left_ms(g, entry) > 0)
+            registry_save_deletions(g, entry_peer(g, entry));
+        if (!may_forget(g, log, entry))
             continue;
         if (entry_version(entry) > log->floor && entry_version(entry) <= log->applied)
             log->floor = entry_version(entry);
@@ -204,8 +213,65 @@ void deletes_on_floor_timer(struct gossip *g)
         return;
     }
     registry->forget_log = 0;
+    registry->is_saving_again = false;
     if (registry->statements.slot_count > registry_held(registry))
         blob_pool_trim(&registry->statements);
     if (registry->deletes_held > 0)
         registry_forget_later(g);
+}
+
+/* --- Deadlines on the disk --- */
+
+void deletes_restore(struct gossip *g, struct span statement, struct deletion deletion,
+                     uint64_t keep_ms)
+{
+    struct entry *kept = deletes_keep(g, deletion, keep_ms);
+    if (kept == NULL)
+        return;
+    saved_deletion_mark(g, kept, statement, deletion.ttl_s);
+    kept->until_ms = g->now.mono_ms + keep_ms;
+    if (kept->until_ms > g->registry->restored_until_ms)
+        g->registry->restored_until_ms = kept->until_ms;
+}
+
+static void deletes_save_again(struct gossip *g)
+{
+    struct registry *registry = g->registry;
+    registry->is_saving_again = true;
+    registry->forget_log = 0;
+    for (size_t i = 0; i < registry->log_count; i++)
+        registry->logs[i]->forget_next = 0;
+    timer_set(&g->timers, &registry->floor_timer, TIMER_FLOOR, g->now.mono_ms + STEP_MS);
+}
+
+static uint64_t postponed_ms(const struct gossip *g, uint64_t until_ms, uint64_t by_ms)
+{
+    uint64_t latest_ms = g->now.mono_ms + registry_keep_ms(g, PEER_TTL_MAX_S);
+    return until_ms + by_ms < latest_ms ? until_ms + by_ms : latest_ms;
+}
+
+static void log_postpone(const struct gossip *g, const struct log *log, uint64_t by_ms)
+{
+    for (size_t i = 0; i < log->slot_count; i++) {
+        struct entry *entry = slot_entry(log, i);
+        if (entry != NULL && entry->is_delete && entry->until_ms <= g->registry->restored_until_ms)
+            entry->until_ms = postponed_ms(g, entry->until_ms, by_ms);
+    }
+}
+
+/* Deadlines are dates on the disk, and monotonic times in memory. A corrected date must not leave
+ * either too early. If the date was behind, the deadlines that were saved since are too early, so
+ * all are saved again. If it was ahead, the restored ones are, so they get the difference back. */
+void deletes_follow_clock(struct gossip *g, int64_t step_ms)
+{
+    struct registry *registry = g->registry;
+    if (step_ms >= CLOCK_STEP_MIN_MS && registry->deletes_held > 0)
+        deletes_save_again(g);
+    if (step_ms > -CLOCK_STEP_MIN_MS || registry->restored_until_ms == 0)
+        return;
+    uint64_t back_ms = (uint64_t)-step_ms;
+    for (size_t i = 0; i < registry->log_count; i++)
+        log_postpone(g, registry->logs[i], back_ms);
+    log_postpone(g, &registry->kept, back_ms);
+    registry->restored_until_ms = postponed_ms(g, registry->restored_until_ms, back_ms);
 }

@@ -107,14 +107,14 @@ bool operation_next(const struct wire_batch *batch, struct wire_list *left, uint
 }
 
 void operation_verify_all(const struct log_signer *signer, const struct wire_batch *batch,
-                          uint64_t known, bool is_covered, struct verified *out)
+                          uint64_t known, uint64_t covered, struct verified *out)
 {
     struct wire_list list = batch->statements;
     uint64_t after = batch->v0;
     assert(list.count <= WIRE_LIST_MAX);
     out->count = 0;
     out->drop = DROP_MALFORMED;
-    while (list.count > 0) {
+    for (uint32_t i = 0; list.count > 0; i++) {
         struct span statement;
         struct operation_key step;
         if (!operation_next(batch, &list, after, &statement, &step))
@@ -122,7 +122,8 @@ void operation_verify_all(const struct log_signer *signer, const struct wire_bat
         after = step.version;
         if (after <= known)
             continue; /* the log already contains this operation, so it need not be verified */
-        struct blob *blob = operation_verify(signer, statement, step.kind, is_covered);
+        struct blob *blob =
+            operation_verify(signer, statement, step.kind, (covered & operation_mask_bit(i)) != 0);
         if (blob == NULL) {
             out->drop = DROP_BAD_SIGNATURE;
             return;
@@ -138,7 +139,7 @@ bool operation_take_all(struct gossip *g, const struct log *log, const struct wi
     struct verified now;
     if (verified == NULL) {
         struct log_signer signer = operation_signer(g, log);
-        operation_verify_all(&signer, batch, log->applied, false, &now);
+        operation_verify_all(&signer, batch, log->applied, 0, &now);
         verified = &now;
     }
     *count = verified->count;

@@ -46,9 +46,19 @@ struct verified {
     uint32_t count;
     enum gossip_drop drop; /* why the remaining statements were rejected, or DROP_NONE */
 };
-/* Decodes and verifies all statements with a version above `known`. May be called in any thread. */
+/* In a mask of a batch's statements, bit i stands for statement i, and this bit for all others. */
+#define STATEMENT_MASK_REST 63
+#define STATEMENT_MASK_ALL  UINT64_MAX
+
+static inline uint64_t operation_mask_bit(uint32_t index)
+{
+    return UINT64_C(1) << (index < STATEMENT_MASK_REST ? index : STATEMENT_MASK_REST);
+}
+
+/* Decodes and verifies all statements with a version above `known`. Skips the home node's signature
+ * for those in the mask `covered`. May be called in any thread. */
 void operation_verify_all(const struct log_signer *, const struct wire_batch *, uint64_t known,
-                          bool is_covered, struct verified *out);
+                          uint64_t covered, struct verified *out);
 /* Stores all statements that the log does not contain yet in `out`, and the caller then owns them.
  * Verifies them first, unless `verified` contains them already. Returns false if a statement is
  * invalid. In this case, `out` contains the ones before it. */

@@ -144,6 +144,20 @@ static void on_plain(struct gossip *g, struct pull *pull, struct member *from,
     }
 }
 
+/* Applies a range of a short log without verifying its saved statements yet. In a large cluster,
+ * most deletions are in such logs. */
+static void on_plain_saved(struct gossip *g, struct pull *pull, struct member *from,
+                           const struct wire_message *message, uint64_t saved)
+{
+    struct log_signer signer = operation_signer(g, pull->log);
+    struct verified verified;
+    operation_verify_all(&signer, &message->range.batch, pull->log->applied, saved, &verified);
+    manifest_note(pull->log, &message->range.batch);
+    on_plain(g, pull, from, message, &verified);
+    for (uint32_t i = 0; i < verified.count; i++)
+        blob_release(verified.statements[i]);
+}
+
 /* Returns true if a signed statement proves that the log extends to the end of this range. */
 static bool is_end_signed(const struct log *log, const struct wire_batch *batch)
 {
@@ -244,7 +258,7 @@ static bool is_to_be_checked(const struct pull *pull, const struct wire_batch *b
 /* Queues a range for verification by the host program's threads. Already counts it as received, so
  * that the next window can be requested in the meantime. */
 static void check_later(struct gossip *g, struct pull *pull, struct member *from,
-                        const struct wire_message *message, bool is_saved)
+                        const struct wire_message *message, uint64_t saved)
 {
     const struct wire_batch *batch = &message->range.batch;
     uint64_t here = pull_here(pull);
@@ -254,7 +268,8 @@ static void check_later(struct gossip *g, struct pull *pull, struct member *from
     }
     if (batch->v1 <= here || (pull->kind == PULL_RESET && batch->v0 < here))
         return; /* we already have this range */
-    if (!check_add(g, pull->log, from, message, is_saved || manifest_covers(pull, batch))) {
+    bool is_covered = saved == STATEMENT_MASK_ALL || manifest_covers(pull, batch);
+    if (!check_add(g, pull->log, from, message, is_covered ? STATEMENT_MASK_ALL : saved)) {
         drop_count(g, DROP_LIMIT);
         return;
     }
@@ -294,7 +309,7 @@ static void range_on_checked(struct gossip *g, struct gossip_check *check)
     struct log *log = pull->log;
     assert(pull->checking > 0 && message->range.batch.home == log->home);
     pull->checking--;
-    if (check->is_covered)
+    if (check->covered != 0)
         manifest_note(log, &message->range.batch);
     if (from == NULL || !is_wanted_still(pull, message, check->from))
         return;
@@ -322,7 +337,7 @@ void range_on_verdicts(struct gossip *g)
 }
 
 void range_on_message(struct gossip *g, struct member *from, const struct wire_message *message,
-                      bool is_saved)
+                      uint64_t saved)
 {
     const struct wire_batch *batch = &message->range.batch;
     struct pull *pull = pull_find(g, message->range.request);
@@ -339,7 +354,9 @@ void range_on_message(struct gossip *g, struct member *from, const struct wire_m
      * server. */
     if (!message->range.is_reset) {
         if (pull->kind != PULL_RESET && is_to_be_checked(pull, batch))
-            check_later(g, pull, from, message, is_saved);
+            check_later(g, pull, from, message, saved);
+        else if (pull->kind == PULL_GAP && saved != 0 && batch->statements.count > 0)
+            on_plain_saved(g, pull, from, message, saved);
         else if (pull->kind != PULL_RESET)
             on_plain(g, pull, from, message, NULL);
         else if (batch->v1 == batch->v0 && from->life->tag == pull->from)
@@ -354,7 +371,7 @@ void range_on_message(struct gossip *g, struct member *from, const struct wire_m
             ask_for_head(g, from, pull->log);
     }
     if (is_to_be_checked(pull, batch) && batch->applied >= pull->log->applied)
-        check_later(g, pull, from, message, is_saved);
+        check_later(g, pull, from, message, saved);
     else
         on_reset(g, pull, from, message, NULL);
 }

@@ -2,16 +2,16 @@
 /* range.h - handles the ranges (parts of a log) that arrive during a pull */
 #pragma once
 
-#include <stdbool.h>
+#include <stdint.h>
 
 struct gossip;
 struct member;
 struct wire_message;
 
-/* `is_saved` means that this node has signed and saved all statements of the range, so that their
+/* `saved` is the mask (operation.h) of the statements that this node's disk had, so that their
  * verification can wait. */
 void range_on_message(struct gossip *, struct member *from, const struct wire_message *,
-                      bool is_saved);
+                      uint64_t saved);
 /* Applies the ranges that the host program's threads have verified. If there are too many for one
  * step, TIMER_CHECKS continues with the rest. */
 void range_on_verdicts(struct gossip *);

@@ -15,6 +15,7 @@
 #include "gossip/records/log_state.h"
 #include "gossip/records/loss.h"
 #include "gossip/records/root.h"
+#include "gossip/records/saved_deletion.h"
 #include "gossip/records/view_digest.h"
 
 /* How many times we search for old deletes during the minimum time for which they must be kept.
@@ -392,6 +393,21 @@ uint64_t registry_keep_ms(const struct gossip *g, uint32_t ttl_s)
     return ttl_ms > g->config.delete_keep_min_ms ? ttl_ms : g->config.delete_keep_min_ms;
 }
 
+/* Returns the reports that the entry passes on, or zeros if it is not a deletion. */
+static struct reports passed_reports(const struct entry *entry)
+{
+    struct deletion deletion = {0};
+    if (entry->is_delete)
+        (void)statement_read_deletion(blob_span(entry->blob), &deletion);
+    return deletion.reports;
+}
+
+static bool passes_reports(const struct entry *entry)
+{
+    struct reports passed = passed_reports(entry);
+    return reports_highest_stamp(&passed) != 0;
+}
+
 void registry_save_deletions(struct gossip *g, const struct peer *peer)
 {
     struct deletion sum;
@@ -401,21 +417,13 @@ void registry_save_deletions(struct gossip *g, const struct peer *peer)
     uint64_t keep_ms = entry->until_ms > g->now.mono_ms ? entry->until_ms - g->now.mono_ms : 0;
     if (entry_log(g, entry) == &g->registry->kept) /* or a restart would sign it as ours */
         sum.home = g->registry->kept.home;
-    struct blob *statement =
-        reports_highest_stamp(&sum.reports) == 0 && sum.home != g->registry->kept.home
-            ? blob_retain(entry->blob)
-            : statement_of_deletion(&sum, NULL, NULL);
+    struct reports own = passed_reports(entry);
+    struct blob *statement = sum.home != g->registry->kept.home &&
+                                     memcmp(own.stamps, sum.reports.stamps, sizeof own.stamps) == 0
+                                 ? blob_retain(entry->blob)
+                                 : statement_of_deletion(&sum, NULL, NULL);
     event_push(g,
                (struct gossip_event){.kind = GOSSIP_EVENT_DELETION, .kept = {statement, keep_ms}});
-}
-
-/* Returns the reports that the entry passes on, or zeros if it is not a deletion. */
-static struct reports passed_reports(const struct entry *entry)
-{
-    struct deletion deletion = {0};
-    if (entry->is_delete)
-        (void)statement_read_deletion(blob_span(entry->blob), &deletion);
-    return deletion.reports;
 }
 
 void registry_drop_outdated(struct gossip *g, struct span peer_id, uint64_t seq)
@@ -426,19 +434,28 @@ void registry_drop_outdated(struct gossip *g, struct span peer_id, uint64_t seq)
         registry_entry_drop(g, kept, PEER_DOWN_SWEPT);
 }
 
-/* A restarted node reads each delete from its disk, and then receives it again in its log. */
-static void drop_kept_copy(struct gossip *g, const struct peer *peer, struct entry *delete)
+/* Lets a delete in a log replace its kept copy. The deadline of a saved copy stays as it is.
+ * Returns true if the disk needs no further change. */
+static bool drop_kept_copy(struct gossip *g, const struct peer *peer, struct entry *delete)
 {
     struct entry *kept = log_entry_of(g, &g->registry->kept, peer);
-    if (kept == NULL || kept == delete || entry_order(kept).seq != entry_order(delete).seq ||
-        entry_order(kept).peer_version != entry_order(delete).peer_version)
-        return;
+    if (kept == NULL || kept == delete)
+        return false;
+    if (saved_deletion_is_identical(g, kept, blob_span(delete->blob))) {
+        delete->until_ms = kept->until_ms;
+        registry_entry_drop(g, kept, PEER_DOWN_SWEPT);
+        return true;
+    }
     struct reports reports = passed_reports(delete), saved = passed_reports(kept);
-    if (reports_merge(&reports, &saved))
-        return;
-    if (kept->until_ms > delete->until_ms)
+    if (entry_order(kept).seq != entry_order(delete).seq ||
+        entry_order(kept).peer_version != entry_order(delete).peer_version ||
+        reports_merge(&reports, &saved))
+        return false;
+    if (kept->until_ms > delete->until_ms || saved_deletion_is_reissued(g, kept, delete))
         delete->until_ms = kept->until_ms;
     registry_entry_drop(g, kept, PEER_DOWN_SWEPT);
+    registry_save_deletions(g, peer); /* so that the next restart recognizes the statement */
+    return true;
 }
 
 struct peer *registry_entry_set(struct gossip *g, struct log *log, struct blob *statement,
@@ -459,11 +476,9 @@ struct peer *registry_entry_set(struct gossip *g, struct log *log, struct blob *
     peer_reelect(g, peer, before, entry_down_reason(entry), runs_ms);
     /* A deletion can also begin to win when the record above it is replaced. */
     const struct entry *winner = peer_winner(g, peer);
-    struct reports passed = passed_reports(entry);
-    if ((winner != before && winner->is_delete && entry_log(g, winner) != &g->registry->kept &&
-         entry_down_reason(winner) != PEER_DOWN_MOVED) ||
-        (reports_highest_stamp(&passed) != 0 && log != &g->registry->kept))
-        registry_save_deletions(g, peer);
+    bool is_newly_deleted = winner != before && winner->is_delete &&
+                            entry_log(g, winner) != &g->registry->kept &&
+                            entry_down_reason(winner) != PEER_DOWN_MOVED;
     if (old != NULL)
         entry_free(g, replaced);
     bool is_winner = winner == entry;
@@ -474,8 +489,9 @@ struct peer *registry_entry_set(struct gossip *g, struct log *log, struct blob *
     /* An operation that has lost may still have the newest report. */
     if (peer->is_leased && !is_winner && log != g->registry->own)
         notice_conflict(g, entry);
-    if (entry->is_delete)
-        drop_kept_copy(g, peer, entry);
+    bool is_saved = entry->is_delete && drop_kept_copy(g, peer, entry);
+    if (!is_saved && (is_newly_deleted || (log != &g->registry->kept && passes_reports(entry))))
+        registry_save_deletions(g, peer);
     drop_superseded(g, peer);
     registry_check_deletion(g, peer);
     return peer;

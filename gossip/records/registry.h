@@ -49,6 +49,8 @@ struct registry {
     size_t visible_count;
     uint64_t view_digest[2];
     struct timer floor_timer;
+    uint64_t restored_until_ms; /* when the last deletion from the disk runs out, or 0 */
+    bool is_saving_again;       /* the current search for old deletes also saves the others */
 };
 
 void registry_init(struct gossip *);

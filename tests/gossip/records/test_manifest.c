@@ -168,6 +168,37 @@ Test(manifest, what_waited_for_a_hole_is_verified_later_too)
     cr_assert_geq(verified(), before + 5);
 }
 
+/* Lists the deletion of "a", which the node has restored from its disk. */
+static void list_saved_deletion(struct stage_list *list)
+{
+    struct blob *saved = stage_deletion(stage, HOME, "a", 1);
+    cr_assert(
+        gossip_restore_deletion(stage->core, blob_span(saved), stage->core->now.wall_ms + 60000));
+    stage_list_begin(list);
+    stage_list_add(list, saved);
+}
+
+Test(manifest, saved_deletion_covers_only_itself)
+{
+    struct stage_list list;
+    list_saved_deletion(&list);
+    stage_list_add(&list, stage_deletion(stage, HOME, "b", 2));
+    uint64_t before = verified();
+    send_range(0, 2, &list);
+    cr_assert_eq(stage_log(stage, HOME)->applied, 2U);
+    cr_assert_eq(verified(), before + 1);
+}
+
+Test(manifest, saved_deletion_does_not_cover_one_with_another_signature)
+{
+    struct stage_list list;
+    list_saved_deletion(&list);
+    list.bytes[SIGN_BYTES / 2] ^= 1;
+    send_range(0, 1, &list);
+    cr_assert_eq(stage_log(stage, HOME)->applied, 0U);
+    cr_assert_eq(stage->core->stats.drops[DROP_BAD_SIGNATURE], 1U);
+}
+
 Test(manifest, of_somebody_else_covers_nothing)
 {
     struct stage_list list;
