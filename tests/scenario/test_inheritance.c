@@ -110,17 +110,22 @@ enum { MINUTE_MS = 60000, LONG_TTL_S = 1200 };
 
 static const struct tenant db_decided = {{"db"}, true, 2}, db_fresh = {.names = {"db"}};
 
-/* Registers a peer whose deletion will last for twenty minutes, and makes both decisions. */
-static void long_lease_begin(void)
+static void db_register(size_t node)
 {
     struct gossip_registration registration = cluster_registration("p", LONG_TTL_S);
 
-    c = scene_of(NODES, 1);
-    dice = random_stream(cluster_seed(c), 'I');
     registration.peer.archetype_count = 1;
     registration.peer.archetypes[0] = span_of_text("db");
-    cr_assert_eq(cluster_register_as(c, 0, &registration), RESULT_OK);
+    cr_assert_eq(cluster_register_as(c, node, &registration), RESULT_OK);
     cluster_run_for(c, SPREAD_MS);
+}
+
+/* Registers a peer whose deletion will last for twenty minutes, and makes both decisions. */
+static void long_lease_begin(void)
+{
+    c = scene_of(NODES, 1);
+    dice = random_stream(cluster_seed(c), 'I');
+    db_register(0);
     send_anywhere((struct command){.kind = COMMAND_REPORT,
                                    .change = {.maintenance = MAINTENANCE_ON, .weight = 2}});
 }
@@ -170,9 +175,10 @@ Test(inheritance, inherited_decisions_do_not_lapse)
 {
     long_lease_begin();
     stop();
-    cluster_run_for(c, 10 * MINUTE_MS - 5 * SPREAD_MS);
-    for (int i = 0; i < 10; i++)
-        tenant_start(&db_decided);
+    db_register(1); /* not at node 0, whose log must keep the deletion */
+    wait_minutes(11);
+    db_register(2);
+    tenant_start(&db_decided);
 }
 
 Test(inheritance, decisions_last_as_long_as_an_expiry)
@@ -189,8 +195,6 @@ Test(inheritance, decisions_last_as_long_as_an_expiry)
 
 Test(inheritance, lapsed_decisions_do_not_reach_a_peer_whose_node_learns_of_them_later)
 {
-    struct gossip_registration registration = cluster_registration("p", LONG_TTL_S);
-
     long_lease_begin();
     stop();
     wait_minutes(11);
@@ -198,9 +202,7 @@ Test(inheritance, lapsed_decisions_do_not_reach_a_peer_whose_node_learns_of_them
     cluster_isolate(c, 2);
     cluster_restart(c, 2, DISK_KEY_ONLY);
     wait_minutes(1);
-    registration.peer.archetype_count = 1;
-    registration.peer.archetypes[0] = span_of_text("db");
-    cr_assert_eq(cluster_register_as(c, 2, &registration), RESULT_OK);
+    db_register(2);
     cluster_heal(c);
     wait_minutes(2);
     tenant_start(&db_fresh);
