@@ -86,6 +86,13 @@ static void bucket_refill(struct bucket *bucket, uint32_t rate, uint64_t now_ms)
     bucket->at_ms = now_ms;
 }
 
+/* Probes never wait for tokens, so without the refill, an idle link would run up a debt. */
+static void bucket_spend(struct bucket *bucket, uint32_t rate, uint64_t now_ms, size_t bytes)
+{
+    bucket_refill(bucket, rate, now_ms);
+    bucket->tokens -= (int64_t)bytes;
+}
+
 /* Returns how long the next packet must wait. It may be sent as soon as the bucket is above zero,
  * even if it needs more tokens than there are. */
 static uint64_t bucket_wait_ms(const struct bucket *bucket, uint32_t rate)
@@ -488,10 +495,11 @@ size_t outbox_seal(struct gossip *g, const struct departure *departure,
     unanswered_add(departure->member, &departure->to, len);
     uint32_t rate;
     struct bucket *bucket = bucket_of(g, priority, &rate);
-    bucket->tokens -= (int64_t)len;
+    bucket_spend(bucket, rate, g->now.mono_ms, len);
     if (bucket == &g->outbox->steady && departure->member != NULL &&
         departure->member->link != NULL)
-        departure->member->link->egress.tokens -= (int64_t)len;
+        bucket_spend(&departure->member->link->egress, EGRESS_PEER_BYTES_PER_S, g->now.mono_ms,
+                     len);
     g->stats.packets_out++;
     g->stats.bytes_out += len;
     g->stats.bytes_out_probes += priority == PRIORITY_PROBE ? len : 0;

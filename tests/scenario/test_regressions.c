@@ -273,3 +273,12 @@ Test(regressions, the_dead_are_told_where_those_are_who_moved)
         cr_assert_leq(cluster_wait_everywhere(c, all_alive(), 40000), 40000);
     }
 }
+
+Test(regressions, hours_of_probes_do_not_delay_the_next_restart)
+{
+    struct cluster *c = scene_of(2, 1);
+
+    cluster_run_for(c, UINT64_C(6) * 3600000);
+    cluster_restart(c, 1, DISK_LATEST);
+    cr_assert_leq(cluster_wait_at(c, 1, converged(), 1000), 1000);
+}
