@@ -295,6 +295,8 @@ sim: $(BUILD)/aurora-sim
 	$(Q)tests/sim/run $(BUILD)/aurora-sim
 sim-explore: $(BUILD)/aurora-sim
 	$(Q)tests/sim/run --explore $(BUILD)/aurora-sim
+sim-restore: $(BUILD)/aurora-sim
+	$(Q)$(BUILD)/aurora-sim run restore --set sample=1e6
 sim-grid: all # takes hours; continues where it was interrupted
 	$(Q)tests/sim/grid --program $(BUILD)/aurora-sim
 sim-determinism: packages
@@ -388,6 +390,7 @@ help:
 	@echo 'sim-explore     run them with new seeds, to look for unknown bugs'
 	@echo 'sim-mutants     check that the simulator detects deliberately injected bugs'
 	@echo 'sim-determinism check that simulations give the same results with every compiler'
+	@echo 'sim-restore     try every way in which three nodes can stop and return'
 	@echo 'sim-grid        run the full lifeguard-interval experiment (takes hours; resumable)'
 	@echo 'simulator       rebuild the WebAssembly for /sim after a change to the core'
 	@echo 'bench           run all benchmarks; run one with bench-reads, bench-writes, bench-size,'
@@ -411,6 +414,6 @@ help:
     sim-determinism sim-grid sim-mutants build-sanitized test-systemd test-no-addons compatibility \
     guards mutants screenshots reference bench bench-quick bench-page figures bench-programs \
     bench-packages deb static packages clean help test-sanitized sim-explore build-integration \
-    releases site
+    releases site sim-restore
 .SECONDARY:
 -include $(shell find $(BUILD) -name '*.d' -type f 2>/dev/null)

@@ -94,6 +94,8 @@ static const struct setting_info table[SETTINGS] = {
 
     [SET_REPETITIONS] = {"repetitions", S, "", 1, 1000, 1, true, NULL,
                          "number of runs of each variant, each with a different random seed"},
+    [SET_SAMPLE] = {"sample", S, "", 1, 1e6, 10, true, NULL,
+                    "number of random schedules of returns to try after each outage"},
     [SET_BAD] = {"bad", S, "nodes", 0, 16384, 10, true, NULL, "number of faulty nodes"},
     [SET_PEERS] = {"peers", S, "", 0, 1e6, 100, true, NULL, "number of registered peers"},
     [SET_TTL_S] = {"ttl_s", S, "s", PEER_TTL_MIN_S, PEER_TTL_MAX_S, TTL_DEFAULT_S, true, NULL,

@@ -131,6 +131,7 @@ enum setting {
     SET_SERVICE_WEIGHT, /* belongs to GROUP_FAULT */
     SET_LARGE_METADATA, /* belongs to GROUP_SCENARIO */
     SET_SCHEDULE,       /* belongs to GROUP_SCENARIO */
+    SET_SAMPLE,         /* belongs to GROUP_SCENARIO */
 
     SETTINGS,
     SETTINGS_FAULTS /* stands for all of GROUP_FAULT in a list of settings */

@@ -14,6 +14,7 @@
     IT(writes) \
     IT(operators) \
     IT(restarts) \
+    IT(restore) \
     IT(services) \
     IT(converge) \
     IT(detect) \
