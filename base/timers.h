@@ -21,37 +21,39 @@ enum timer_kind {
     /* Probes a dead member and a seed, and forgets members that have been gone for too long
      * (rejoin.c). */
     TIMER_OLD_MEMBERS,
-    TIMER_RECONNECT, /* probes members that have died recently (reconnect.c) */
-    TIMER_GATEWAY,   /* asks whether our relay or last seed is back (gateway.c) */
-    TIMER_JOIN,      /* asks the seeds again (join.c) */
-    TIMER_BATCH,     /* broadcasts the pending operations of our own log (batch.c) */
-    TIMER_HOP,       /* resends a broadcast that was not acknowledged (spread.c) */
-    TIMER_ANNOUNCE,  /* announces new versions of logs (announce.c) */
-    TIMER_INFECT,    /* sends news to random members, for detectors without a broadcast tree */
-    TIMER_GAP,       /* pulls operations that were announced but did not arrive (gap.c) */
-    TIMER_PULL,      /* repeats a pull that was not answered (pull.c) */
-    TIMER_CHECKS,    /* applies the next few verified parts of logs (range.c) */
-    TIMER_COVERED,   /* verifies signatures that a bulk pull has postponed (manifest.c) */
-    TIMER_COMPARE,   /* compares logs with another member (sync.c) */
-    TIMER_HEAD,      /* signs a new summary (HEAD) of our log (head.c) */
-    TIMER_CHECKER,   /* starts the health checks that are due (checker.c) */
-    TIMER_LEASE,     /* ends leases that were not renewed (lease.c) */
-    TIMER_ORPHANS,   /* hides or drops the records of a home node that is gone (orphans.c) */
-    TIMER_FLOOR,     /* forgets old deletes (deletes.c) */
-    TIMER_FORWARD,   /* repeats a forwarded command that was not answered (forward.c) */
-    TIMER_MOVED,     /* reconsiders a lease whose record has lost to another (resolve.c) */
-    TIMER_COPIES,    /* restores saved records that the cluster has lost (copies.c) */
-    TIMER_MACHINE,   /* applies a machine's maintenance to its peers (resolve.c) */
-    TIMER_DELETIONS, /* writes deletions again that other nodes may lack (resolve.c) */
-    TIMER_CONFIRM,   /* continues waiting for members to confirm writes (confirm.c) */
-    TIMER_REPEAT,    /* asks members about a repeated write again, or makes it (repeat.c) */
-    TIMER_LOOKUP,    /* continues catching up before reporting unknown peers (lookup.c) */
-    TIMER_REPORT,    /* sends a status event to the host program (report.c) */
-    TIMER_PACE,      /* sends queued packets as soon as the rate limit allows (outbox.c) */
-    TIMER_LEAVE,     /* stops the node after LEFT was sent (gossip.c) */
-    TIMER_SENDING,   /* continues sending a letter (sending.c) */
-    TIMER_ARRIVAL,   /* continues delivering a letter to a peer on this node (arrival.c) */
-    TIMER_STREAM,    /* resends unacknowledged parts of a stream */
+    TIMER_RECONNECT,   /* probes members that have died recently (reconnect.c) */
+    TIMER_GATEWAY,     /* asks whether our relay or last seed is back (gateway.c) */
+    TIMER_JOIN,        /* asks the seeds again (join.c) */
+    TIMER_BATCH,       /* broadcasts the pending operations of our own log (batch.c) */
+    TIMER_HOP,         /* resends a broadcast that was not acknowledged (spread.c) */
+    TIMER_ANNOUNCE,    /* announces new versions of logs (announce.c) */
+    TIMER_INFECT,      /* sends news to random members, for detectors without a broadcast tree */
+    TIMER_GAP,         /* pulls operations that were announced but did not arrive (gap.c) */
+    TIMER_PULL,        /* repeats a pull that was not answered (pull.c) */
+    TIMER_CHECKS,      /* applies the next few verified parts of logs (range.c) */
+    TIMER_COVERED,     /* verifies signatures that a bulk pull has postponed (manifest.c) */
+    TIMER_COMPARE,     /* compares logs with another member (sync.c) */
+    TIMER_HEAD,        /* signs a new summary (HEAD) of our log (head.c) */
+    TIMER_CHECKER,     /* starts the health checks that are due (checker.c) */
+    TIMER_LEASE,       /* ends leases that were not renewed (lease.c) */
+    TIMER_ORPHANS,     /* hides or drops the records of a home node that is gone (orphans.c) */
+    TIMER_FLOOR,       /* forgets old deletes (deletes.c) */
+    TIMER_FORWARD,     /* repeats a forwarded command that was not answered (forward.c) */
+    TIMER_MOVED,       /* reconsiders a lease whose record has lost to another (resolve.c) */
+    TIMER_COPIES,      /* restores saved records that the cluster has lost (copies.c) */
+    TIMER_PROVISIONAL, /* reviews restored peers (provisional.c) */
+    TIMER_STOP_TIME,   /* ends the announcement of our stop time (restore_rule.c) */
+    TIMER_MACHINE,     /* applies a machine's maintenance to its peers (resolve.c) */
+    TIMER_DELETIONS,   /* writes deletions again that other nodes may lack (resolve.c) */
+    TIMER_CONFIRM,     /* continues waiting for members to confirm writes (confirm.c) */
+    TIMER_REPEAT,      /* asks members about a repeated write again, or makes it (repeat.c) */
+    TIMER_LOOKUP,      /* continues catching up before reporting unknown peers (lookup.c) */
+    TIMER_REPORT,      /* sends a status event to the host program (report.c) */
+    TIMER_PACE,        /* sends queued packets as soon as the rate limit allows (outbox.c) */
+    TIMER_LEAVE,       /* stops the node after LEFT was sent (gossip.c) */
+    TIMER_SENDING,     /* continues sending a letter (sending.c) */
+    TIMER_ARRIVAL,     /* continues delivering a letter to a peer on this node (arrival.c) */
+    TIMER_STREAM,      /* resends unacknowledged parts of a stream */
     /* Ends a client's wait to join a group, even if some nodes have not acknowledged the join yet
      * (presence.c). */
     TIMER_GROUPS,

@@ -6,6 +6,7 @@
 #include "gossip/bodies.h"
 #include "gossip/health/checker.h"
 #include "gossip/lease/batch.h"
+#include "gossip/lease/provisional.h"
 #include "gossip/lease/reissue.h"
 #include "gossip/lease/resolve.h"
 #include "gossip/membership/reconnect.h"
@@ -15,6 +16,13 @@
 #include "gossip/records/sync_list.h"
 #include "gossip/state.h"
 
+static void on_member_table(struct gossip *g, uint64_t tag)
+{
+    bodies_on_member(g, tag);
+    if (restore_rule_on_member(g, tag))
+        provisional_review(g);
+}
+
 static void on_member_changed(struct gossip *g, uint64_t tag)
 {
     struct member *member = members_find(g, tag);
@@ -22,7 +30,7 @@ static void on_member_changed(struct gossip *g, uint64_t tag)
         return;
     orphans_on_home(g, member);
     reconnect_on_change(g, member);
-    bodies_on_member(g, tag);
+    on_member_table(g, tag);
 }
 
 /* Removes a member from the table. Its logs of peer records are dropped first, because they refer
@@ -65,7 +73,7 @@ void effects_run(struct gossip *g)
     while (notice_next(g, &notice)) {
         switch (notice.kind) {
         case NOTICE_MEMBER_CHANGED: on_member_changed(g, notice.tag); break;
-        case NOTICE_MEMBER_TABLE: bodies_on_member(g, notice.tag); break;
+        case NOTICE_MEMBER_TABLE: on_member_table(g, notice.tag); break;
         case NOTICE_MEMBER_OVER: on_member_over(g, notice.tag, false); break;
         case NOTICE_MEMBER_EXPIRED: on_member_expired(g, notice.tag); break;
         case NOTICE_EPOCH_RAISED: reissue_epoch_raised(g); break;

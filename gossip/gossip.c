@@ -16,6 +16,7 @@
 #include "gossip/lease/batch.h"
 #include "gossip/lease/copies.h"
 #include "gossip/lease/observe.h"
+#include "gossip/lease/provisional.h"
 #include "gossip/lease/register.h"
 #include "gossip/lease/reissue.h"
 #include "gossip/lease/repeat.h"
@@ -156,6 +157,7 @@ struct gossip *gossip_new(const struct gossip_config *config, struct gossip_time
     spread_init(g);
     pull_init(g);
     lease_init(g);
+    restore_rule_init(g);
     forward_init(g);
     confirm_init(g);
     checker_init(g);
@@ -179,6 +181,8 @@ void gossip_free(struct gossip *g)
     confirm_free(g);
     reissue_free(g);
     copies_free(g);
+    provisional_free(g);
+    restore_rule_free(g);
     lease_free(g);
     check_free(g);
     pull_free(g);
@@ -295,6 +299,8 @@ static void fire(struct gossip *g, struct timer *timer)
     }
     case TIMER_MOVED: resolve_on_lease_timer(g, TIMER_OWNER(timer, struct lease, moved)); break;
     case TIMER_COPIES: copies_step(g); break;
+    case TIMER_PROVISIONAL: provisional_review(g); break;
+    case TIMER_STOP_TIME: restore_rule_on_timer(g, copies_held_count(g) > 0); break;
     case TIMER_MACHINE: resolve_on_machine_timer(g); break;
     case TIMER_DELETIONS: resolve_on_deletions_timer(g); break;
     case TIMER_ORPHANS:

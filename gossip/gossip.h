@@ -63,6 +63,9 @@ bool gossip_restore_deletion(struct gossip *, struct span statement, uint64_t un
  * restoring the leases. The signature is not verified. Returns false if the record is invalid. */
 bool gossip_restore_copy(struct gossip *, struct span record, uint64_t until_wall_ms,
                          uint64_t stopped_wall_ms);
+/* Call this last, with the time of the last checkpoint of the earliest run whose copies are still
+ * saved, or 0 if there is none. */
+void gossip_restore_stop_time(struct gossip *, uint64_t stopped_wall_ms);
 /* Returns true if the next start should wait for this member: it has not left, or it has left peers
  * behind. */
 bool gossip_must_save_member(const struct gossip *, uint64_t tag);

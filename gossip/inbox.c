@@ -4,6 +4,7 @@
 
 #include "gossip/bodies.h"
 #include "gossip/lease/command.h"
+#include "gossip/lease/provisional.h"
 #include "gossip/lease/reissue.h"
 #include "gossip/lease/repeat.h"
 #include "gossip/letters/arrival.h"
@@ -126,7 +127,10 @@ static void inbox_dispatch(struct gossip *g, struct member *from, const struct a
     case WIRE_ANNOUNCE: announce_on_message(g, from, message); break;
     case WIRE_LOGS_HASHES: sync_list_on_hashes(g, from, message); break;
     case WIRE_LOGS_LIST: sync_first_on_list(g, from, message); break;
-    case WIRE_PULL: serve_pull(g, from, message); break;
+    case WIRE_PULL:
+        if (!provisional_withholds_logs(g)) /* the member repeats its request */
+            serve_pull(g, from, message);
+        break;
     case WIRE_MANIFEST: manifest_on_message(g, from, message); break;
     case WIRE_RANGE:
         range_on_message(g, from, message, reissue_saved_mask(g, &message->range.batch));

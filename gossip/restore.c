@@ -80,10 +80,16 @@ bool gossip_restore_copy(struct gossip *g, struct span statement, uint64_t until
                            ? (int64_t)g->now.mono_ms + left_ms
                            : mono_ms_of(g, stopped_wall_ms + g->config.unsynced_ms) + grace_ms;
     saved.heartbeat_ms = until_ms - ttl_ms;
-    if (saved.record.home != g->tag && saved_peer_is_current(g, &saved) &&
-        !reissue_overrides(g, &saved.record))
+    enum restore_verdict verdict = saved_peer_judge(g, &saved);
+    if (saved.record.home != g->tag && verdict != RESTORE_YIELD &&
+        (verdict == RESTORE_HOLD || !reissue_overrides(g, &saved.record)))
         copies_add(g, statement, &saved);
     return true;
+}
+
+void gossip_restore_stop_time(struct gossip *g, uint64_t stopped_wall_ms)
+{
+    restore_rule_announce(g, stopped_wall_ms);
 }
 
 bool gossip_restore_lease(struct gossip *g, struct blob *record, uint64_t heartbeat_wall_ms)

@@ -234,7 +234,7 @@ static struct save_change checkpoint(struct saving *saving, const struct gossip_
     bool is_lazy = set_ms == 0 && event->mono_ms < saving->sync_due_ms;
     if (!is_lazy)
         saving->sync_due_ms = event->mono_ms + SYNC_INTERVAL_MS;
-    bool is_converged = event->status->converged && !copies_are_held(saving->gossip);
+    bool is_converged = event->status->converged && copies_held_count(saving->gossip) == 0;
     if (is_converged && !saving->was_converged)
         end_hold(saving, NULL);
     saving->was_converged |= is_converged;
@@ -269,6 +269,9 @@ struct save_change saving_on_event(struct saving *saving, const struct gossip_ev
                             event->heartbeat.expires_in_ms);
     case GOSSIP_EVENT_DELETION:
     case GOSSIP_EVENT_ORPHAN:
+        if (event->kept.keep_ms == COPIES_KEEP_NONE)
+            return statement_change(SAVE_STATEMENT, SAVE_ORPHANS, event->kept.statement,
+                                    SAVE_REPLACED_COPY);
         return statement_change(
             SAVE_STATEMENT, event->kind == GOSSIP_EVENT_ORPHAN ? SAVE_ORPHANS : SAVE_DELETIONS,
             event->kept.statement,

@@ -15,6 +15,10 @@
 /* A lazy change is written as soon as any other, but a power cut can lose it for this long. */
 #define SAVE_LAZY_MS 60000
 
+/* As the time of a record in SAVE_ORPHANS: ends the peer's copies from this and all earlier runs.
+ */
+#define SAVE_REPLACED_COPY 3
+
 enum save_file { SAVE_SNAPSHOT, SAVE_ORPHANS, SAVE_DELETIONS, SAVE_FILES };
 
 /* Whether changes have reached a file. A higher value is worse. */

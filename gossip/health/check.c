@@ -117,8 +117,11 @@ enum check_role check_role_of(const struct gossip *g, const struct checked_peer 
         return ROLE_CHECKING;
     if (health->sight == SEEN_REPLACED)
         return ROLE_NONE;
+    /* Without a saved lease, we may have deregistered a peer that much older data has restored. */
+    bool is_outdated = !it->peer->is_leased && restore_rule_may_revive(g, log->home);
     if (health->check != CHECK_OWN &&
-        ((may_move && origin_is_self(g, &it->record.peer)) || has_accepted(g, it))) {
+        ((may_move && origin_is_self(g, &it->record.peer) && !is_outdated) ||
+         has_accepted(g, it))) {
         /* A node that has just restored the lease knows better whether there is a successor. */
         *delay_ms = health->sight == SEEN_NOTHING ? TURN_MS : 0;
         return ROLE_TAKING_BACK;

@@ -7,8 +7,6 @@
 #include "gossip/core/core.h"
 #include "gossip/lease/saved_peer.h"
 #include "gossip/membership/members.h"
-#include "gossip/membership/own.h"
-#include "gossip/membership/rejoin.h"
 #include "gossip/records/conflict.h"
 #include "gossip/records/sync.h"
 #include "gossip/wire/health_data.h"
@@ -19,9 +17,6 @@
 #define SIGNATURE_COST 16
 /* Pause between two passes over the copies, in which another node's records can arrive. */
 #define PASS_PAUSE_MS 200
-/* After its decision on old copies, a node announces its stop time until the others have made
- * theirs, and have restored their copies. */
-#define ANNOUNCE_MS 60000
 
 enum copy_state {
     COPY_HELD,
@@ -37,7 +32,6 @@ struct copy {
     uint32_t len;
     enum copy_state state;
     int64_t heartbeat_ms, stopped_ms; /* see struct saved_peer */
-    bool is_newest;
 };
 
 struct copies {
@@ -47,9 +41,8 @@ struct copies {
     struct buffer all; /* array of struct copy, oldest first; a peer can have several */
     struct refs by_id; /* maps a peer_id to indexes in `all`, plus 1 */
     size_t counts[COPY_DONE + 1];
-    size_t next;                /* number of copies that the current pass has yet to visit */
-    unsigned idle_passes;       /* passes since another node last supplied a record */
-    uint64_t announce_until_ms; /* see ANNOUNCE_MS; otherwise 0 */
+    size_t next;          /* number of copies that the current pass has yet to visit */
+    unsigned idle_passes; /* passes since another node last supplied a record */
 };
 
 static struct copy *copy_at(const struct copies *copies, size_t index)
@@ -81,10 +74,7 @@ void copies_add(struct gossip *g, struct span record, const struct saved_peer *s
                         .len = (uint32_t)record.len,
                         .heartbeat_ms = saved->heartbeat_ms,
                         .stopped_ms = saved->renewed_by_ms};
-    uint64_t stopped_wall_ms = lease_wall_ms(g, copy.stopped_ms);
-    copy.state = saved_peer_is_old(g, saved) ? COPY_HELD : COPY_PENDING;
-    if (copy.state == COPY_HELD && stopped_wall_ms > g->members->own_stopped_wall_ms)
-        own_announce_stop_time(g, stopped_wall_ms);
+    copy.state = saved_peer_judge(g, saved) == RESTORE_HOLD ? COPY_HELD : COPY_PENDING;
     buffer_add_span(&copies->bytes, record);
     buffer_add(&copies->all, &copy, sizeof copy);
     copies->counts[copy.state]++;
@@ -110,9 +100,9 @@ bool copies_are_pending(const struct gossip *g)
     return g->leases->copies != NULL && g->leases->copies->counts[COPY_PENDING] > 0;
 }
 
-bool copies_are_held(const struct gossip *g)
+size_t copies_held_count(const struct gossip *g)
 {
-    return g->leases->copies != NULL && g->leases->copies->counts[COPY_HELD] > 0;
+    return g->leases->copies == NULL ? 0 : g->leases->copies->counts[COPY_HELD];
 }
 
 /* --- One copy --- */
@@ -162,31 +152,55 @@ void copies_merge_reports(struct gossip *g, const struct peer *peer, const struc
     (void)lease_update(g, peer_lease(g, peer), &own);
 }
 
+/* A member with older data withdraws what it has restored, unless this node signs its copy too. */
+static bool entry_needs_support(const struct gossip *g, const struct entry *entry,
+                                const struct record *saved)
+{
+    uint64_t home = entry_log(g, entry)->home;
+    return !entry->is_delete && health_data_any_node_renews(saved) &&
+           (home != saved->home || g->leases->rule.evidence.has_outdated) &&
+           seq_stamp(entry_order(entry).seq) == seq_stamp(saved->seq) &&
+           restore_rule_yields_to_us(g, home);
+}
+
 static bool copy_is_lost(const struct gossip *g, const struct peer *peer,
                          const struct record *saved, bool is_signed)
 {
     const struct entry *entry = peer == NULL ? NULL : peer_winner(g, peer);
-    while (entry != NULL && !entry_settles(entry, saved, is_signed))
+    while (entry != NULL &&
+           (!entry_settles(entry, saved, is_signed) || entry_needs_support(g, entry, saved)))
         entry = entry_next_of_peer(g, entry);
     return entry == NULL || copies_has_lost_reports(g, peer, saved);
+}
+
+/* The file keeps a held copy for longer than any deletion, so its end must be saved too. */
+static enum copy_state held_next_state(struct gossip *g, const struct peer *peer,
+                                       const struct record *saved, struct span statement)
+{
+    if (peer == NULL || !entry_settles(peer_winner(g, peer), saved, false))
+        return COPY_HELD;
+    event_push(g, (struct gossip_event){.kind = GOSSIP_EVENT_ORPHAN,
+                                        .kept = {blob_new(statement), COPIES_KEEP_NONE}});
+    return COPY_DONE;
 }
 
 static enum copy_state copy_next_state(struct gossip *g, const struct copy *copy, bool may_sign)
 {
     struct saved_peer saved = {.heartbeat_ms = copy->heartbeat_ms,
                                .renewed_by_ms = copy->stopped_ms,
-                               .found_ms = (int64_t)g->now.mono_ms,
-                               .is_newest = copy->is_newest};
+                               .found_ms = (int64_t)g->now.mono_ms};
     const struct record *record = &saved.record;
-    if (copy->state == COPY_HELD)
-        return COPY_HELD;
-    if (copy->state == COPY_DONE ||
-        !statement_read_record(span_of(g->leases->copies->bytes.data + copy->at, copy->len),
-                               &saved.record))
+    struct span statement = span_of(g->leases->copies->bytes.data + copy->at, copy->len);
+    if (copy->state == COPY_DONE || !statement_read_record(statement, &saved.record))
         return COPY_DONE;
     const struct peer *peer = registry_peer(g, record->peer.peer_id);
     struct lease *lease = peer == NULL ? NULL : peer_lease(g, peer);
-    bool is_current = !saved_peer_lacks_witness(g, &saved) && saved_peer_is_current(g, &saved);
+    enum restore_verdict verdict = saved_peer_judge(g, &saved);
+    if (verdict == RESTORE_HOLD && copy->state <= COPY_PENDING)
+        return held_next_state(g, peer, record, statement);
+    bool is_current = verdict != RESTORE_YIELD;
+    if (copy->state == COPY_HELD)
+        return is_current ? COPY_PENDING : COPY_DONE;
     if (is_current)
         copies_merge_reports(g, peer, record);
     bool is_lost = is_current && copy_is_lost(g, peer, record, copy->state != COPY_PENDING);
@@ -212,7 +226,8 @@ static void copy_advance(struct gossip *g, struct copy *copy, bool may_sign)
     struct copies *copies = g->leases->copies;
     enum copy_state before = copy->state;
     copy_set_state(copies, copy, copy_next_state(g, copy, may_sign && !g->is_leaving));
-    if (before == COPY_PENDING && copy->state == COPY_DONE && !may_sign)
+    if ((before == COPY_PENDING && copy->state == COPY_DONE && !may_sign) ||
+        (before == COPY_HELD && copy->state == COPY_PENDING))
         copies->idle_passes = 0;
     if (before == COPY_PENDING && !copies_are_pending(g))
         event_status_soon(g);
@@ -232,34 +247,12 @@ static unsigned passes_to_wait(const struct gossip *g)
     return passes;
 }
 
-static void copies_decide_held(struct gossip *g, struct copies *copies)
-{
-    if (copies->announce_until_ms != 0 && g->now.mono_ms >= copies->announce_until_ms) {
-        copies->announce_until_ms = 0;
-        own_announce_stop_time(g, 0);
-    }
-    enum stop_order order = copies_are_held(g) ? rejoin_stop_order(g) : STOP_UNKNOWN;
-    if (order == STOP_UNKNOWN)
-        return;
-    for (size_t i = 0; i < copies->by_id.count; i++) {
-        struct copy *copy = copy_at(copies, i);
-        if (copy->state != COPY_HELD)
-            continue;
-        copy->is_newest = order == STOP_LAST;
-        copy_set_state(copies, copy, copy->is_newest ? COPY_PENDING : COPY_DONE);
-    }
-    copies->idle_passes = 0;
-    copies->announce_until_ms = g->now.mono_ms + ANNOUNCE_MS;
-}
-
 void copies_step(struct gossip *g)
 {
     struct copies *copies = g->leases->copies;
     if (copies == NULL)
         return;
-    copies_decide_held(g, copies);
-    if (copies->counts[COPY_HELD] + copies->counts[COPY_DONE] == copies->by_id.count)
-        copies->next = 0;
+    restore_rule_update(g);
     bool may_sign = copies->idle_passes >= passes_to_wait(g);
     for (uint64_t work = 0; work < STEP_BUDGET && copies->next > 0; work++) {
         uint64_t version = g->registry->own->applied;
@@ -274,7 +267,7 @@ void copies_step(struct gossip *g)
         pause_ms = copies_are_pending(g) ? PASS_PAUSE_MS : MOVED_DELAY_MS;
     }
     timer_set(&g->timers, &copies->timer, TIMER_COPIES, g->now.mono_ms + pause_ms);
-    if (copies->counts[COPY_DONE] == copies->by_id.count && copies->announce_until_ms == 0)
+    if (copies->counts[COPY_DONE] == copies->by_id.count)
         copies_free(g);
 }
 
@@ -283,10 +276,10 @@ void copies_restore_now(struct gossip *g, struct span peer_id)
     const struct copies *copies = g->leases->copies;
     size_t cursor = 0;
     uint32_t number;
-    if (!copies_are_pending(g) || !sync_is_complete(g))
+    if ((!copies_are_pending(g) && copies_held_count(g) == 0) || !sync_is_complete(g))
         return;
     /* Another peer with the same hash is merely restored early. */
     while ((number = refs_next(&copies->by_id, copy_hash(g, peer_id), &cursor)) != 0)
-        if (copy_at(copies, number - 1)->state == COPY_PENDING)
+        if (copy_at(copies, number - 1)->state <= COPY_PENDING)
             copy_advance(g, copy_at(copies, number - 1), true);
 }

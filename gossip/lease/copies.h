@@ -4,9 +4,7 @@
  * Every node saves the records that it shows. Usually the cluster has the record or knows of its
  * end, and the copy is dropped. Otherwise, one node restores it as a standby lease (saved_peer.h),
  * and withdraws that if the home node turns up after all.
- *
- * A copy is old if it has outlived every deregistration that could refute it. Such copies are held
- * until another member is reached, and only the node that stopped last restores them. */
+ * restore_rule.h decides which copies are outdated, and which are held until a member is met. */
 #pragma once
 
 #include <stdbool.h>
@@ -18,6 +16,9 @@ struct gossip;
 struct peer;
 struct record;
 struct saved_peer;
+
+/* As `keep_ms` of a GOSSIP_EVENT_ORPHAN: the record is a held copy that must leave the disk. */
+#define COPIES_KEEP_NONE UINT64_MAX
 
 void copies_add(struct gossip *, struct span record, const struct saved_peer *);
 void copies_free(struct gossip *);
@@ -33,5 +34,5 @@ bool copies_has_lost_reports(const struct gossip *, const struct peer *,
 void copies_merge_reports(struct gossip *, const struct peer *, const struct record *saved);
 /* Returns true while this node may have a saved peer that it should list, but does not. */
 bool copies_are_pending(const struct gossip *);
-/* Returns true while old copies wait for another member, and must stay on disk. */
-bool copies_are_held(const struct gossip *);
+/* Returns how many old copies wait for another member, and must stay on disk. */
+size_t copies_held_count(const struct gossip *);

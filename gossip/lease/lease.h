@@ -10,6 +10,7 @@
 #include "base/timers.h"
 #include "gossip/core/core.h"
 #include "gossip/core/event.h"
+#include "gossip/lease/restore_rule.h"
 #include "gossip/records/registry.h"
 
 /* The lease of a peer that was registered on this node or adopted by it. Our log contains the
@@ -94,9 +95,11 @@ struct leases {
     /* An operation on each peer whose deletion may have to be written again (resolve.c). Owned. */
     struct blob **due;
     size_t due_count, due_capacity;
-    struct timer due_timer;     /* TIMER_DELETIONS */
-    struct timer machine_timer; /* TIMER_MACHINE */
-    size_t machine_next;        /* number of leases that its pass has yet to visit */
+    struct timer due_timer;          /* TIMER_DELETIONS */
+    struct timer machine_timer;      /* TIMER_MACHINE */
+    size_t machine_next;             /* number of leases that its pass has yet to visit */
+    struct provisional *provisional; /* or NULL (provisional.h) */
+    struct restore_rule rule;
 };
 
 void lease_init(struct gossip *);

@@ -12,6 +12,7 @@
 #include "gossip/lease/batch.h"
 #include "gossip/lease/copies.h"
 #include "gossip/lease/holder.h"
+#include "gossip/lease/provisional.h"
 #include "gossip/lease/saved_peer.h"
 #include "gossip/membership/members.h"
 #include "gossip/membership/own.h"
@@ -346,7 +347,7 @@ static void reissue_one(struct gossip *g, struct restored_lease *lease)
         report_superseded(g, lease);
     else if (!saved_peer_restore(
                  g, &(struct saved_peer){*record, lease->heartbeat_ms, lease->renewed_by_ms,
-                                         g->leases->restored->since_ms, lease->spent_ms, false}))
+                                         g->leases->restored->since_ms, lease->spent_ms}))
         keep_expiry(g, lease, record);
     restored_remove(g, lease);
 }
@@ -431,6 +432,7 @@ static bool can_wait(const struct gossip *g, const struct restored_lease *lease)
 void reissue_begin(struct gossip *g)
 {
     struct restored *restored = g->leases->restored;
+    restore_rule_begin(g);
     copies_step(g);
     if (restored == NULL)
         return;
@@ -451,6 +453,7 @@ void reissue_now(struct gossip *g, struct span peer_id)
         bulk_end(g);
     }
     copies_restore_now(g, peer_id);
+    provisional_confirm(g, peer_id);
 }
 
 /* Compares two of our records. Reports and check results keep the seq. */

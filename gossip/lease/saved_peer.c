@@ -2,7 +2,7 @@
 /* saved_peer.c - restores a peer from before a restart, whichever node was its home */
 #include "gossip/lease/saved_peer.h"
 
-#include "gossip/membership/members.h"
+#include "gossip/lease/provisional.h"
 #include "gossip/membership/rejoin.h"
 #include "gossip/records/conflict.h"
 #include "gossip/records/sync.h"
@@ -92,31 +92,32 @@ static bool has_live_check(const struct gossip *g, const struct health *health)
            health->sight != SEEN_REPLACED;
 }
 
-bool saved_peer_is_old(const struct gossip *g, const struct saved_peer *saved)
-{
-    return saved_left_ms(g, saved) <= 0 &&
-           (int64_t)g->now.mono_ms - saved->renewed_by_ms >= PEER_TTL_MAX_S * INT64_C(1000);
-}
-
-bool saved_peer_lacks_witness(const struct gossip *g, const struct saved_peer *saved)
-{
-    return saved_peer_is_old(g, saved) && !saved->is_newest &&
-           g->members->counts[MEMBER_ALIVE] == 1;
-}
-
-/* A member that has run since before this node stopped knows whether the peer still exists. If all
- * have restarted since, they have handed that knowledge on, unless they started with this node.
- * Clocks may differ, so the first node to sync after a common start trusts its copies anyway. */
-bool saved_peer_is_current(const struct gossip *g, const struct saved_peer *saved)
+enum restore_verdict saved_peer_judge(const struct gossip *g, const struct saved_peer *saved)
 {
     struct health health;
     (void)health_read(&saved->record, &health);
-    return (saved_left_ms(g, saved) > 0 ||
-            (has_live_check(g, &health) && can_move(g, &saved->record, &health))) &&
-           !rejoin_has_member_kept_running(g, lease_wall_ms(g, saved->renewed_by_ms)) &&
-           !((g->sync->is_complete || !g->sync->is_first_listed) &&
-             rejoin_has_member_started_apart(g, home_state_grace_ms(g, saved->record.peer.ttl_s)) &&
-             !saved->is_newest);
+    if (saved_left_ms(g, saved) <= 0 &&
+        !(has_live_check(g, &health) && can_move(g, &saved->record, &health)))
+        return RESTORE_YIELD;
+    return restore_rule_judge(g, RESTORE_COPY, &saved->record, saved->renewed_by_ms);
+}
+
+/* Returns true if the other nodes would have kept the peer alive, had it still been registered. Our
+ * own permanent peers and static services do not depend on them. */
+static bool depends_on_cluster(const struct gossip *g, const struct record *record)
+{
+    return g->config.takes_over_checks && health_data_any_node_renews(record) &&
+           (record->home != g->tag || health_data_is_taken_over(record) ||
+            !(health_data_never_expires(record) || health_data_is_static(record)));
+}
+
+/* Returns true if our own peer would be withdrawn at once, because a running cluster lacks it. */
+static bool has_yielded(const struct gossip *g, const struct saved_peer *saved)
+{
+    return g->sync->is_complete && g->leases->rule.evidence.has_running &&
+           registry_peer(g, saved->record.peer.peer_id) == NULL &&
+           restore_rule_judge(g, RESTORE_OWN, &saved->record, saved->renewed_by_ms) ==
+               RESTORE_YIELD;
 }
 
 /* Returns true if the peer's check gets to decide whether it still exists. If running nodes have
@@ -129,11 +130,14 @@ static bool resumes_check(const struct gossip *g, const struct saved_peer *saved
     const struct peer *peer = registry_peer(g, record->peer.peer_id);
     if (!has_live_check(g, health))
         return false;
-    bool was_copy = health_is_paused(health) && record->seq == conflict_standby_seq(record->seq);
-    if (was_copy && saved_peer_lacks_witness(g, saved))
-        return false;
-    if (record->home != g->tag || health_is_paused(health))
-        return can_move(g, record, health) && saved_peer_is_current(g, saved);
+    if (record->home != g->tag || health_is_paused(health)) {
+        enum restore_verdict verdict = saved_peer_judge(g, saved);
+        bool was_copy = record->seq == conflict_standby_seq(record->seq);
+        if (was_copy && record->home == g->tag && orphan_left_ms(g, record) > 0)
+            verdict = RESTORE_LIST; /* the running members list it */
+        return can_move(g, record, health) &&
+               (verdict == RESTORE_LIST || (verdict == RESTORE_HOLD && !was_copy));
+    }
     bool is_dropped = saved->heartbeat_ms + ttl_ms_of(saved) <= saved->found_ms &&
                       g->sync->is_complete && (peer == NULL || !peer_is_visible(g, peer));
     return !is_dropped || health_data_never_expires(record) ||
@@ -160,8 +164,8 @@ static int64_t check_left_ms(const struct saved_peer *saved, struct health healt
 }
 
 /* Makes a copy a standby lease, or extends our lease if that has the same content. */
-static bool copy_issue(struct gossip *g, struct record record, int64_t runs_ms,
-                       int64_t heartbeat_ms)
+static const struct peer *copy_issue(struct gossip *g, struct record record, int64_t runs_ms,
+                                     int64_t heartbeat_ms)
 {
     uint8_t tail[STATEMENT_MAX_BYTES];
     const struct peer *peer = registry_peer(g, record.peer.peer_id);
@@ -169,7 +173,7 @@ static bool copy_issue(struct gossip *g, struct record record, int64_t runs_ms,
     if (peer != NULL && peer->is_leased)
         statement_record_of(lease_record(g, peer_lease(g, peer)), &own);
     if (own.seq > record.seq || g->leases->count >= g->config.records_per_home_max)
-        return false;
+        return NULL;
     record.seq = conflict_standby_seq(record.seq);
     if (peer != NULL && peer->is_leased && own.seq >= record.seq) {
         health_data_adopt(&record, g->tag, &own, tail);
@@ -180,10 +184,10 @@ static bool copy_issue(struct gossip *g, struct record record, int64_t runs_ms,
         health_data_adopt_orphan(&record, g->tag, tail);
     }
     if ((peer = lease_issue(g, &record, (uint64_t)runs_ms, heartbeat_ms)) == NULL)
-        return false;
+        return NULL;
     lease_operation_made(g);
     allowance_save(g, peer_lease(g, peer), runs_ms);
-    return true;
+    return peer;
 }
 
 /* A saved peer keeps its deadline, and gets one allowance for downtime until it is renewed again:
@@ -202,6 +206,9 @@ bool saved_peer_restore(struct gossip *g, const struct saved_peer *saved)
     struct health health;
     (void)health_read(&record, &health);
     bool is_own = record.home == g->tag, is_checked = resumes_check(g, saved, &health);
+    bool is_provisional = depends_on_cluster(g, &record);
+    if (is_own && is_provisional && has_yielded(g, saved))
+        return false;
     int64_t runs_ms = is_own ? lease_left_ms(g, saved) : saved_left_ms(g, saved);
     if (is_checked) {
         runs_ms = check_left_ms(saved, health, runs_ms, &record, tail);
@@ -212,9 +219,13 @@ bool saved_peer_restore(struct gossip *g, const struct saved_peer *saved)
     }
     if (runs_ms <= 0)
         return false;
+    const struct peer *peer = is_own
+                                  ? lease_issue(g, &record, (uint64_t)runs_ms, saved->heartbeat_ms)
+                                  : copy_issue(g, record, runs_ms, saved->heartbeat_ms);
+    if (peer != NULL && is_provisional)
+        provisional_add(g, peer, is_own, saved->renewed_by_ms);
     if (!is_own)
-        return copy_issue(g, record, runs_ms, saved->heartbeat_ms);
-    const struct peer *peer = lease_issue(g, &record, (uint64_t)runs_ms, saved->heartbeat_ms);
+        return peer != NULL;
     /* A second power cut is credited anew from the saved heartbeat, which must therefore stay. */
     if (peer != NULL && !is_checked && runs_ms > saved_left_ms(g, saved) &&
         (saved->spent_ms == 0 || g->config.unsynced_ms == 0))

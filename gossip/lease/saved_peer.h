@@ -14,14 +14,9 @@ struct saved_peer {
     /* The part of the TTL that had passed when an earlier restart restored the lease, or 0 if it
      * has been renewed since. */
     uint32_t spent_ms;
-    bool is_newest; /* an old copy (copies.h) on the node that stopped last */
 };
 
-/* Returns true if a deregistration since this node stopped may have been forgotten by now. */
-bool saved_peer_is_old(const struct gossip *, const struct saved_peer *);
-/* Returns true if the peer is old, and no other member can tell whether it is outdated. */
-bool saved_peer_lacks_witness(const struct gossip *, const struct saved_peer *);
-/* Returns false if it is too late to restore a peer that this node was not keeping alive. */
-bool saved_peer_is_current(const struct gossip *, const struct saved_peer *);
+/* Judges a peer that this node was not keeping alive. It also yields if it has expired. */
+enum restore_verdict saved_peer_judge(const struct gossip *, const struct saved_peer *);
 /* Signs the record and starts its lease. Returns false if the peer has expired. */
 bool saved_peer_restore(struct gossip *, const struct saved_peer *);

@@ -242,42 +242,15 @@ bool rejoin_has_member_kept_running(const struct gossip *g, uint64_t wall_ms)
     return false;
 }
 
-bool rejoin_has_member_started_apart(const struct gossip *g, uint64_t ms)
-{
-    for (size_t i = 0; i < g->join->saved_count && i < SEEDS_MAX; i++) {
-        const struct member *member = members_find(g, g->join->saved[i].tag);
-        if (member != NULL && member->state == MEMBER_ALIVE && member->life->stopped_wall_ms == 0 &&
-            (member->life->epoch + ms / 1000 < g->epoch ||
-             member->life->epoch > g->epoch + ms / 1000))
-            return true;
-    }
-    return false;
-}
-
-static bool is_saved(const struct gossip *g, const struct member *member)
+uint64_t rejoin_saved_epoch(const struct gossip *g, uint64_t tag)
 {
     for (size_t i = 0; i < g->join->saved_count && i < SEEDS_MAX; i++)
-        if (g->join->saved[i].tag == member->life->tag)
-            return true;
-    return false;
+        if (g->join->saved[i].tag == tag)
+            return g->join->saved[i].epoch;
+    return 0;
 }
 
-/* A member that announces no stop time has current data. The exception is an unknown one that has
- * not run before this node started, which may have no data at all. */
-enum stop_order rejoin_stop_order(const struct gossip *g)
+bool rejoin_expects_member(const struct gossip *g)
 {
-    enum stop_order order = STOP_UNKNOWN;
-    for (size_t i = 0; i < g->members->count; i++) {
-        const struct member *member = g->members->ring[i];
-        const struct life *life = member->life;
-        if (member == g->members->self || member->state != MEMBER_ALIVE)
-            continue;
-        if (life->stopped_wall_ms > g->members->own_stopped_wall_ms)
-            return STOP_EARLIER;
-        if (life->stopped_wall_ms == 0 &&
-            (is_saved(g, member) || life->epoch + g->config.orphan_grace_ms / 1000 < g->epoch))
-            return STOP_EARLIER;
-        order = STOP_LAST;
-    }
-    return order;
+    return g->join->saved_alives != NULL && lacks_saved_member(g);
 }

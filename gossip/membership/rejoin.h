@@ -14,6 +14,10 @@ struct saved_member;
 void rejoin_on_timer(struct gossip *);
 /* Returns true if the member, or one that has replaced it at its address, is known. */
 bool rejoin_knows_saved(const struct gossip *, const struct saved_member *);
+/* Returns true if a saved member is neither known, nor has been given up (recall.h). */
+bool rejoin_expects_member(const struct gossip *);
+/* Returns the epoch in which this node saved the member, or 0 if it did not. */
+uint64_t rejoin_saved_epoch(const struct gossip *, uint64_t tag);
 /* Sends a JOIN to every seed, and to the other addresses of the members there. Returns the number
  * of seeds that were asked. */
 size_t rejoin_ask_seeds(struct gossip *);
@@ -37,9 +41,3 @@ bool rejoin_is_seed(const struct gossip *, const struct member *);
 /* Returns true if a saved member has run for the whole time that this node was down. It must
  * have started by `wall_ms`, because this node may have saved it in a run that restored nothing. */
 bool rejoin_has_member_kept_running(const struct gossip *, uint64_t wall_ms);
-/* Returns true if a saved member is alive, and started more than `ms` before or after this node.
- * One that has started with old copies (copies.h) does not count. */
-bool rejoin_has_member_started_apart(const struct gossip *, uint64_t ms);
-/* Compares the stop time that this node announces with those of the live members. */
-enum stop_order { STOP_UNKNOWN, STOP_EARLIER, STOP_LAST };
-enum stop_order rejoin_stop_order(const struct gossip *);

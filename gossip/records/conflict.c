@@ -7,6 +7,7 @@
 #include "gossip/core/core.h"
 #include "gossip/membership/health.h"
 #include "gossip/membership/members.h"
+#include "gossip/membership/rejoin.h"
 #include "gossip/membership/versions.h"
 #include "gossip/records/lapse.h"
 #include "gossip/records/registry.h"
@@ -346,11 +347,13 @@ static struct deletion deletion_over(const struct gossip *g, const struct entry 
 static bool may_return_late(const struct gossip *g, const struct entry *entry)
 {
     struct record record;
+    /* After a restart, the table lacks the saved members that have not returned yet. */
+    bool lacks_member =
+        g->members->counts[MEMBER_ALIVE] < g->members->count || rejoin_expects_member(g);
     return statement_read_record(blob_span(entry->blob), &record) &&
            (record.peer.is_permanent ||
             (g->members->count > 1 && health_data_any_node_renews(&record)) ||
-            (g->members->counts[MEMBER_ALIVE] < g->members->count &&
-             (health_is_node_managed(&record) || record.peer.uses_ticket)));
+            (lacks_member && (health_is_node_managed(&record) || record.peer.uses_ticket)));
 }
 
 struct deletion conflict_deregistration(const struct gossip *g, const struct peer *peer,

@@ -98,10 +98,13 @@ static bool is_up_to_date(const struct gossip *g, const struct log *log)
            (int64_t)g->health->stall_ended_ms <= by_ms;
 }
 
-/* Returns true if this delete hides a record that its home node may have ended. */
+/* Returns true if this delete hides a record that its home node may have ended, or that this node
+ * is about to end. */
 static bool hides_stale_record(const struct gossip *g, const struct entry *delete)
 {
     const struct entry *entry;
+    if (entry_peer(g, delete)->is_leased && peer_winner(g, entry_peer(g, delete)) == delete)
+        return true;
     PEER_FOREACH(entry, g, entry_peer(g, delete))
         if (!entry->is_delete && !is_up_to_date(g, entry_log(g, entry)) &&
             entry_wins(g, delete, entry))

@@ -25,6 +25,7 @@
 #include "gossip/records/registry.h"
 #include "gossip/records/repair.h"
 #include "gossip/records/sync.h"
+#include "gossip/wire/health_data.h"
 #include "gossip/wire/peer_health.h"
 
 /* The peers of a large home node are processed a few at a time, with pauses of 1 ms. Otherwise, the
@@ -36,6 +37,25 @@
 /* An isolated node holds all checked peers, so it adds 1 ms to HOLD_MS for this many peers. */
 #define HOLD_PEERS_A_MS 5
 
+static bool is_uninformed(const struct gossip *g, const struct log *log)
+{
+    uint64_t rejoined_ms = g->health->silence_ended_ms;
+    return g->health->is_cut_off ? !log_is_over(log)
+                                 : rejoined_ms != 0 && g->now.mono_ms < rejoined_ms + CATCH_UP_MS;
+}
+
+/* A returning home node keeps its peers if the cluster still has its log (lease/restore_rule.h). A
+ * log that an isolated node holds must therefore keep the records that have lost, hidden, because
+ * their deregistrations last as long as they do (deletes.c). */
+static bool loser_is_held(const struct gossip *g, const struct log *log, const struct entry *entry)
+{
+    struct record record;
+    return g->config.takes_over_checks && is_uninformed(g, log) &&
+           entry != peer_winner(g, entry_peer(g, entry)) &&
+           statement_read_record(blob_span(entry->blob), &record) &&
+           health_data_any_node_renews(&record);
+}
+
 /* Returns true if the orphan has a check that this node has yet to try, or that its home node may
  * well be running, because it is this node that is or has just been cut off. */
 static bool orphan_is_held(const struct gossip *g, const struct log *log, const struct entry *entry)
@@ -44,14 +64,10 @@ static bool orphan_is_held(const struct gossip *g, const struct log *log, const 
     if (!entry->is_shown || g->config.check_places == 0)
         return false;
     statement_record_of(entry->blob, &record);
-    uint64_t rejoined_ms = g->health->silence_ended_ms;
-    bool is_uninformed = g->health->is_cut_off
-                             ? !log_is_over(log)
-                             : rejoined_ms != 0 && g->now.mono_ms < rejoined_ms + CATCH_UP_MS;
     /* Another member may date the death so far back that the very first pass would drop it. */
     bool is_first_pass = log->home_state.looked > log->home_state.saved;
     return entry->awaits_trial ||
-           ((is_uninformed || is_first_pass) && health_is_node_managed(&record));
+           ((is_uninformed(g, log) || is_first_pass) && health_is_node_managed(&record));
 }
 
 /* Hides or drops an orphan (a peer whose home node is gone) if it is time to do so. Returns the
@@ -62,7 +78,10 @@ static int64_t entry_step(struct gossip *g, struct log *log, struct entry *entry
     int64_t gone = home_state_ttl_end(log, ttl_s) + delay_ms;
     int64_t hidden = home_state_grace_end(g, log, ttl_s) + delay_ms;
     int64_t now = (int64_t)g->now.mono_ms;
-    if (now >= hidden && orphan_is_held(g, log, entry))
+    bool is_held_loser = now >= gone && loser_is_held(g, log, entry);
+    if (is_held_loser && !entry->is_hidden)
+        registry_entry_hide(g, entry, true);
+    if (is_held_loser || (now >= hidden && orphan_is_held(g, log, entry)))
         return now + HOLD_MS +
                (g->health->is_cut_off ? (int64_t)g->registry->visible_count / HOLD_PEERS_A_MS : 0);
     if (now >= gone) {

@@ -109,7 +109,7 @@ struct alive {
     uint32_t forget_after_s; /* see gossip_config.forget_after_s; 0 before protocol version 7 */
     bool is_in_maintenance;  /* the node's whole machine is (machine.h) */
     struct span maintenance_reason;
-    uint64_t stopped_wall_ms; /* the date of the node's old copies (copies.h), or 0 */
+    uint64_t stopped_wall_ms; /* when a restarted node stopped (restore_rule.h), or 0 */
 };
 
 /* A statement that a node is leaving the cluster. Encoded as [2, tag, epoch, incarnation]. */

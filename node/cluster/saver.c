@@ -62,6 +62,9 @@ static void checkpoint_write(struct saver *saver, const struct save_change *chan
         return;
     if (!change->is_lazy)
         store_change(saver->store, change);
+    /* The other members have copies of our peers, and will want to know when this node stopped. */
+    if (status->members > 1 && status->peers_visible + status->deletions_held > 0)
+        statement_file_begin(saver->orphans);
     if (status->peers_visible > 0 || !change->is_lazy)
         statement_file_checkpoint(saver->orphans, change->is_converged, !change->is_lazy);
     statement_file_compact_if_due(saver->orphans, change->number);

@@ -194,8 +194,9 @@ static bool start_http_and_restore(struct daemon *daemon, struct gossip *gossip)
     struct statement_file *deletions = restore_file(daemon, gossip, SAVE_DELETIONS);
     struct buffer former_members = restore(daemon, gossip);
     remembered_end(remembered);
-    driver_use_files(daemon->driver, deletions, restore_file(daemon, gossip, SAVE_ORPHANS),
-                     former_members);
+    struct statement_file *orphans = restore_file(daemon, gossip, SAVE_ORPHANS);
+    gossip_restore_stop_time(gossip, statement_file_stopped_wall_ms(orphans));
+    driver_use_files(daemon->driver, deletions, orphans, former_members);
     remembered_release(remembered); /* each thread holds its own reference */
     daemon->http_options.remembered = NULL;
     if (!store_start(daemon->store))

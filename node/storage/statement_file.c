@@ -26,6 +26,7 @@ struct statement_file {
     struct buffer set_aside;   /* journal records of deletions that were saved under other keys */
     struct loop_timer timer;   /* runs while there are records to flush */
     size_t loaded_bytes;       /* of the records that the earlier runs have left */
+    uint64_t stopped_wall_ms;  /* of the earliest of those runs */
     uint64_t mark; /* number of the last record, or SAVE_LOST if one of its batch was lost */
     struct log_limit losses;
 };
@@ -137,6 +138,12 @@ static bool is_in_use(const struct statement_file *file)
     return file != NULL && (file->has_checkpoint || file->loaded_bytes > 0);
 }
 
+void statement_file_begin(struct statement_file *file)
+{
+    if (file != NULL && !is_in_use(file))
+        checkpoint_defer(file);
+}
+
 void statement_file_end(struct statement_file *file, struct span peer_id)
 {
     if (is_in_use(file))
@@ -199,6 +206,8 @@ static bool load_record(void *context, const struct journal_record *record)
     const struct loader *loader = context;
     const uint8_t *payload = record->payload.data;
 
+    if (loader->file->stopped_wall_ms == 0)
+        loader->file->stopped_wall_ms = loader->stopped_wall_ms;
     loader->file->loaded_bytes += record->end - record->at;
     if (number_from_bytes(payload + NUMBER_BYTES) == loader->file->cluster &&
         number_from_bytes(payload) != PAYLOAD_CHECKPOINT)
@@ -267,6 +276,11 @@ struct statement_file *statement_file_open(int dir, enum save_file kind, const c
     file->journal = journal_open(file->type, dir, &report, file, loop);
     statement_file_set_keys(file, ring);
     return file;
+}
+
+uint64_t statement_file_stopped_wall_ms(const struct statement_file *file)
+{
+    return file->stopped_wall_ms;
 }
 
 void statement_file_close(struct statement_file *file)

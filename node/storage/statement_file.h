@@ -27,6 +27,8 @@ struct statement_file *statement_file_open(int dir, enum save_file, const char *
 /* Deletions that were saved under other keys are set aside in memory, because the whole cluster may
  * have got new keys. This passes them to `restore`, or discards them if that is NULL. */
 void statement_file_settle(struct statement_file *, statement_restore *restore, void *context);
+/* Returns the time of the last checkpoint of the earliest run that was loaded, or 0. */
+uint64_t statement_file_stopped_wall_ms(const struct statement_file *);
 /* Writes what is still waiting. NULL is allowed. */
 void statement_file_close(struct statement_file *);
 /* The next four functions save something within SAVE_DELAY_MS, and do nothing for NULL. A record
@@ -38,6 +40,8 @@ void statement_file_end(struct statement_file *, struct span peer_id);
  * old ones until they are confirmed, by a packet that another node has sent with the new ones. */
 void statement_file_set_keys(struct statement_file *, const struct seal_keyring *);
 void statement_file_confirm_keys(struct statement_file *);
+/* Has checkpoints written even though the file has no statements. */
+void statement_file_begin(struct statement_file *);
 /* Records that the file is up to date now, and whether the earlier runs' copies are obsolete. */
 void statement_file_checkpoint(struct statement_file *, bool is_converged, bool must_sync);
 /* Call this about once a second, with an estimate of the size of the statements still needed. */

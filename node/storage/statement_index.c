@@ -6,6 +6,8 @@
 #include "base/refs.h"
 #include "crypto/hash.h"
 #include "crypto/key.h"
+#include "gossip/saving.h"
+#include "gossip/wire/health_data.h"
 #include "gossip/wire/statement.h"
 #include "node/system/clock.h"
 
@@ -20,6 +22,7 @@ struct indexed {
 struct statement_index {
     struct buffer all; /* array of struct indexed */
     struct refs by_hash;
+    struct buffer runs; /* array of uint32_t: the earlier values of `run` */
     /* Positions in `all`, counted from 1. `first` begins the last run that has converged. */
     uint32_t count, first, run, checkpoint;
     uint64_t cluster, now_wall_ms;
@@ -40,10 +43,12 @@ static bool add_checkpoint(struct statement_index *index, struct indexed *item, 
         return false;
     item->is_needed = true;
     item->begins_run = (content.data[0] & CHECKPOINT_NEW_RUN) != 0;
-    if (item->begins_run)
+    if (item->begins_run) {
+        buffer_add(&index->runs, &index->run, sizeof index->run);
         index->run = index->count;
-    else if (index->checkpoint != index->run)
+    } else if (index->checkpoint != index->run) {
         indexed_at(index, index->checkpoint)->is_needed = false;
+    }
     index->checkpoint = index->count;
     index->keys->len = content.len - CHECKPOINT_HEAD_BYTES;
     memcpy(index->keys->bytes, content.data + CHECKPOINT_HEAD_BYTES, index->keys->len);
@@ -55,10 +60,11 @@ static bool add_checkpoint(struct statement_index *index, struct indexed *item, 
     return true;
 }
 
-/* Makes the last item the current one for this peer. */
-static void replace_peer(struct statement_index *index, struct span peer_id, uint64_t cluster)
+/* Drops the peer's item from this run, and returns the hash of both. */
+static uint64_t drop_peer(struct statement_index *index, struct span peer_id, uint64_t cluster,
+                          uint32_t run)
 {
-    uint64_t hash = hash_short(peer_id.data, peer_id.len, index->hash_key) + cluster + index->run;
+    uint64_t hash = hash_short(peer_id.data, peer_id.len, index->hash_key) + cluster + run;
     size_t cursor = 0;
     uint32_t earlier;
 
@@ -69,6 +75,22 @@ static void replace_peer(struct statement_index *index, struct span peer_id, uin
         indexed_at(index, earlier)->is_needed = false;
         refs_remove(&index->by_hash, hash, earlier);
     }
+    return hash;
+}
+
+static void drop_earlier_runs(struct statement_index *index, struct span peer_id)
+{
+    const uint32_t *runs = (const void *)index->runs.data;
+
+    for (size_t i = 0; i < index->runs.len / sizeof *runs; i++)
+        (void)drop_peer(index, peer_id, index->cluster, runs[i]);
+}
+
+/* Makes the last item the current one for this peer. */
+static void replace_peer(struct statement_index *index, struct span peer_id, uint64_t cluster)
+{
+    uint64_t hash = drop_peer(index, peer_id, cluster, index->run);
+
     indexed_at(index, index->count)->value = hash;
     refs_add(&index->by_hash, hash, index->count);
 }
@@ -85,7 +107,7 @@ static bool add_record(void *context, const struct journal_record *record)
     uint64_t cluster = number_from_bytes(payload.data + NUMBER_BYTES);
     struct span content =
         span_of(payload.data + STATEMENT_HEADER_BYTES, payload.len - STATEMENT_HEADER_BYTES);
-    if (until_wall_ms <= PAYLOAD_CHECKPOINT && cluster != index->cluster)
+    if (until_wall_ms <= SAVE_REPLACED_COPY && cluster != index->cluster)
         return true;
     buffer_add(&index->all, &blank, sizeof blank);
     struct indexed *item = indexed_at(index, ++index->count);
@@ -95,11 +117,18 @@ static bool add_record(void *context, const struct journal_record *record)
         replace_peer(index, content, cluster);
         return true;
     }
-    if (!statement_read_record(content, &(struct record){0}) &&
-        !statement_read_deletion(content, &(struct deletion){0}))
+    struct record copy;
+    bool is_copy = statement_read_record(content, &copy);
+    if (!is_copy && !statement_read_deletion(content, &(struct deletion){0}))
         return false;
     replace_peer(index, statement_peer_id_of(content), cluster);
-    item->is_needed = until_wall_ms == PAYLOAD_COPY || until_wall_ms > index->now_wall_ms;
+    if (until_wall_ms == SAVE_REPLACED_COPY)
+        drop_earlier_runs(index, statement_peer_id_of(content));
+    /* A check can revive an orphan at any age. Release 1.5.0 saved neither runs nor ends. */
+    else
+        item->is_needed = until_wall_ms == PAYLOAD_COPY || until_wall_ms > index->now_wall_ms ||
+                          (is_copy && index->run != 0 && cluster == index->cluster &&
+                           health_data_any_node_renews(&copy));
     return true;
 }
 
@@ -113,8 +142,10 @@ struct journal_report statement_index_scan(const struct journal_type *type, stru
 
     key_random(index.hash_key, sizeof index.hash_key);
     buffer_init(&index.all, SIZE_MAX);
+    buffer_init(&index.runs, SIZE_MAX);
     struct journal_report report = journal_parse(type, file, add_record, &index);
     refs_free(&index.by_hash);
+    buffer_free(&index.runs);
     for (uint32_t at = index.first; at <= index.count; at++) {
         const struct indexed *item = indexed_at(&index, at);
 

@@ -21,6 +21,7 @@ enum {
     PAYLOAD_COPY = 0, /* a record whose home node is present */
     PAYLOAD_END,      /* the ID of a peer that is no longer visible */
     PAYLOAD_CHECKPOINT,
+    /* The next value is SAVE_REPLACED_COPY (gossip/saving.h). */
 };
 enum {
     CHECKPOINT_NEW_RUN = 1,

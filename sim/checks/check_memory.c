@@ -101,11 +101,15 @@ static void check_counts(struct world *world, size_t node, const struct gossip_m
     uint32_t ttl_s = checks->ttl_most_s;
     struct made records = made_before(world, bound_record_held_us(config, nodes, ttl_s));
     struct made deletes = made_before(world, bound_delete_held_us(config, nodes, ttl_s));
+    struct gossip_status status;
 
+    gossip_status_now(world->nodes[node].core, &status);
+    /* An isolated node keeps the records of checked peers until it has contact again. */
+    uint64_t held = status.cut_off && config->check_places > 0 ? world->peer_ids.count : 0;
     must_be(world, node, "members", memory->members, checks->identity_count);
     must_be(world, node, "logs", memory->logs, BOUND_LOGS_PER_HOME * memory->members);
     must_be(world, node, "records", memory->records,
-            records.live + checks->operations - records.operations + SPARE);
+            records.live + checks->operations - records.operations + held + SPARE);
     must_be(world, node, "deletes for a day", memory->lasting_deletes,
             lasting_deletes_max(world) + SPARE);
     /* A joining node copies deletions from others, and may keep them for longer than those do. */

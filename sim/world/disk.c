@@ -39,6 +39,18 @@ static void earlier_clear(struct disk_image *image)
         blob_release(image->earlier[--image->earlier_count].entry.statement);
 }
 
+static void earlier_remove(struct disk_image *image, struct span peer_id)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < image->earlier_count; i++)
+        if (span_equal(order_of(&image->earlier[i].entry).peer_id, peer_id))
+            blob_release(image->earlier[i].entry.statement);
+        else
+            image->earlier[kept++] = image->earlier[i];
+    image->earlier_count = kept;
+}
+
 static struct disk_entry *table_entry(struct disk_table *table, size_t peer)
 {
     table->entries = memory_grow(table->entries, &table->count, peer, sizeof *table->entries);
@@ -68,6 +80,10 @@ void disk_apply(struct disk_image *image, const struct disk_change *change)
     if (save->kind == SAVE_CHECKPOINT) {
         checkpoint_apply(image, save);
         return;
+    }
+    if (save->file == SAVE_ORPHANS && save->wall_ms == SAVE_REPLACED_COPY) {
+        earlier_remove(image, order_of(&to).peer_id);
+        to.statement = NULL;
     }
     struct disk_entry *entry = table_entry(&image->files[save->file], change->peer);
     if (save->kind == SAVE_LEASE && entry->statement != NULL &&
@@ -180,6 +196,8 @@ void disk_restore(struct disk_image *image, struct gossip *core)
     for (size_t i = 0; i < image->earlier_count; i++)
         gossip_restore_copy(core, blob_span(image->earlier[i].entry.statement),
                             image->earlier[i].entry.wall_ms, image->earlier[i].stopped_wall_ms);
+    gossip_restore_stop_time(core, image->earlier_count > 0 ? image->earlier[0].stopped_wall_ms
+                                                            : image->checkpoint_wall_ms);
 }
 
 void disk_clear(struct disk_image *image)

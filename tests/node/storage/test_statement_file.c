@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* test_statement_file.c - what DATA/deletions and DATA/orphans give back after a restart */
+#include "gossip/wire/peer_health.h"
 #include "node/storage/statement_file.h"
+#include "tests/gossip/samples.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>
@@ -171,6 +173,58 @@ Test(statement_file, copies_keep_the_time_of_their_run_until_a_later_one_converg
     statement_file_checkpoint(file, true, false);
     restart("one");
     cr_assert_eq(restored_count, 0);
+}
+
+Test(statement_file, replaced_copy_is_dropped_from_all_earlier_runs)
+{
+    kind = SAVE_ORPHANS;
+    for (int run = 0; run < 2; run++) {
+        restart("one");
+        add("replaced", 0);
+        add("kept", 0);
+    }
+    restart("one");
+    add("replaced", SAVE_REPLACED_COPY);
+    statement_file_end(file, span_of_text("replaced"));
+    restart("one");
+    cr_assert_eq(restored_count, 2);
+    add("replaced", 0);
+    restart("one");
+    cr_assert_eq(restored_count, 3);
+}
+
+Test(statement_file, orphan_whose_check_can_move_outlasts_its_grace_period)
+{
+    struct health health = {.by = 1, .at = {ADDR_IPV4, {10, 0, 0, 1}, 80}};
+    uint8_t data[OBSERVED_MAX_BYTES], tail[STATEMENT_MAX_BYTES];
+    struct key_pair home = sample_pair(1);
+    struct sign_scope scope = sample_scope();
+
+    kind = SAVE_ORPHANS;
+    restart("one");
+    for (int has_check = 0; has_check < 2; has_check++) {
+        struct record record = sample_record(&home, has_check ? "checked" : "plain");
+        health.by = record.home;
+        if (has_check)
+            statement_observe(&record, health_write(&health, data), tail, sizeof tail);
+        struct blob *statement = statement_of_record(&record, &home, &scope);
+        statement_file_add(file, statement, clock_wall_ms() - HOUR_MS);
+        blob_release(statement);
+    }
+    restart("one");
+    cr_assert_eq(restored_count, 1);
+}
+
+Test(statement_file, stop_time_is_saved_without_any_copies)
+{
+    uint64_t began_ms = clock_wall_ms();
+
+    kind = SAVE_ORPHANS;
+    restart("one");
+    cr_assert_eq(statement_file_stopped_wall_ms(file), 0);
+    statement_file_begin(file);
+    restart("one");
+    cr_assert_geq(statement_file_stopped_wall_ms(file), began_ms);
 }
 
 Test(statement_file, burst_of_copies_is_saved_whole_and_in_order)

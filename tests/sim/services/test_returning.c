@@ -173,7 +173,7 @@ Test(returning, last_node_with_data_restores_old_copies_beside_a_reinstalled_one
     expect_after(SETTLE_MS, true);
 }
 
-Test(returning, old_copies_yield_to_an_unknown_member_that_was_already_running)
+Test(returning, old_copies_do_not_yield_to_an_empty_member_that_started_first)
 {
     boot(BIND_ANY, false);
     stop_all_for(LONG_MS);
@@ -181,7 +181,25 @@ Test(returning, old_copies_yield_to_an_unknown_member_that_was_already_running)
     cluster_run_for(c, LATER_MS);
     cluster_start(c, OTHER);
     cluster_start(c, AWAY);
-    expect_after(SETTLE_MS, false);
+    expect_after(SETTLE_MS, true);
+}
+
+/* The home node's host is switched off first, so the others see its peer expire. */
+Test(returning, own_peer_survives_a_weekend_that_began_earlier_for_its_host)
+{
+    struct service *service = boot(BIND_ANY, false);
+
+    cluster_crash(c, HOME);
+    services_set_route(all, OTHER, false);
+    services_set_route(all, AWAY, false);
+    expect_after(LATER_MS, false);
+    stop_all_for(LONG_MS);
+    cluster_start(c, OTHER);
+    cluster_start(c, AWAY);
+    cluster_run_for(c, LATER_MS);
+    cluster_start(c, HOME);
+    expect_after(LATER_MS, true);
+    cr_assert_eq(service_grade(service, OTHER), CHOICE_GOOD);
 }
 
 Test(returning, own_peers_need_no_other_member)
