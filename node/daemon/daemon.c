@@ -109,15 +109,20 @@ static void say_moved(const char *option, const struct addr *configured, const s
 static int open_http(const struct node_config *config, struct addr *addr)
 {
     struct addr next = *addr;
-    int fd = net_open(SOCK_STREAM, addr);
+    int fd;
 
-    if (fd >= 0 || errno != EADDRNOTAVAIL)
-        return fd;
-    if (listeners_http_successor(config, &next) && (fd = net_open(SOCK_STREAM, &next)) >= 0) {
+    /* This comes first, because with ip_nonlocal_bind, binding a lost address succeeds. That is
+     * still better than loopback, since the address may only be late. */
+    if (listeners_http_successor(config, &next) &&
+        (!net_is_loopback(&next) || listeners_is_absent(*addr)) &&
+        (fd = net_open(SOCK_STREAM, &next)) >= 0) {
         say_moved("--http", addr, &next);
         *addr = next;
         return fd;
     }
+    fd = net_open(SOCK_STREAM, addr);
+    if (fd >= 0 || errno != EADDRNOTAVAIL)
+        return fd;
     if (!listeners_http_may_be_absent(config)) {
         errno = EADDRNOTAVAIL;
         return -1;

@@ -134,6 +134,17 @@ def test_node_follows_dhcp_although_bind_names_the_old_address(
     assert first.said("bind.failed")
 
 
+def test_http_follows_dhcp_although_the_old_address_can_be_bound(
+    lan: Any, cluster: Cluster  # noqa: F811
+) -> None:
+    cluster.options += ["--key-file", secret_file(cluster.folder / "keys", aurora("key", "new"))]
+    inside = "netns", "exec", lan.hosts[0]
+    ip(*inside, "sh", "-c", "echo 1 >/proc/sys/net/ipv4/ip_nonlocal_bind")
+    plug(lan, 0, "10.0.0.77")
+    add(cluster, lan, "first", "--bind 0.0.0.0:4747 --http 10.0.0.1:4780 --access write")
+    ip(*inside, "bash", "-c", ": </dev/tcp/10.0.0.77/4780")
+
+
 def test_relayed_traffic_resumes_after_the_hub_restarts(
     lan: Any, cluster: Cluster  # noqa: F811
 ) -> None:
