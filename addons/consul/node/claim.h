@@ -20,6 +20,7 @@ struct container {
     bool is_unhealthy, is_gone, has_shared, names_router;
     bool is_local; /* it runs on this node's host; only warnings depend on that */
     enum audience audience;
+    uint64_t stack;                              /* identifies its host and Compose project */
     uint64_t digest, compared_digest;            /* of its labels, and see clash_log_replaced */
     uint64_t logged_conflict, logged_unverified; /* identify the last warnings, or are 0 */
     uint64_t serial, own_outcome, outcome;       /* see outcome.c */

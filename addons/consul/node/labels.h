@@ -25,8 +25,9 @@ struct label {
     bool is_http;
     bool is_implicit; /* has only a name, which Traefik derives from the peer's first archetype */
     /* Set by routing_resolve. */
-    bool is_renamed; /* an implicit service whose name an unrelated container has */
-    bool is_common;  /* see group_admit */
+    bool is_renamed;   /* an implicit service whose name an unrelated container has */
+    bool is_common;    /* see group_admit */
+    bool leaves_stack; /* see stack.h */
 };
 
 struct labels {

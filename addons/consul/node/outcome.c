@@ -3,6 +3,7 @@
 #include "addons/consul/node/outcome.h"
 
 #include "addons/consul/node/dependency.h"
+#include "addons/consul/node/stack.h"
 #include "base/mem.h"
 
 /* Hashes everything that decides how the container's labels are written as tags. */
@@ -14,6 +15,13 @@ static uint64_t outcome_of_labels(const struct routing *routing, const struct co
 
     for (size_t i = 0; labels->has_renamed && i < labels->count; i++)
         hash = fnv64_add(hash, span_of(&labels->all[i].is_renamed, sizeof(bool)));
+    for (size_t i = 0; routing->verifies_names && i < labels->count; i++) {
+        const struct container *sidecar;
+
+        hash = fnv64_add(hash, span_of(&labels->all[i].leaves_stack, sizeof(bool)));
+        TABLE_FOREACH(sidecar, &routing->sidecars, labels->all[i].name_hash)
+            hash = fnv64_add(hash, span_of(&stack_definer(sidecar)->digest, sizeof(uint64_t)));
+    }
     for (size_t i = 0; labels->has_provider && i < labels->count; i++)
         for (size_t at = 0; reference_next(&labels->all[i], &at, &reference);) {
             const struct claim *claim = claim_find(routing, reference.name_hash);

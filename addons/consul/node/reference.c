@@ -48,6 +48,7 @@ bool reference_next(const struct label *label, size_t *at, struct reference *out
     out->provider = span_of(out->name.data + out->name.len, *at - begin - out->name.len);
     out->is_docker = span_equal(out->provider, span_of_text("@docker"));
     out->is_middleware = strcmp(kind, "middlewares") == 0;
+    out->is_service = strcmp(kind, "services") == 0;
     (void)take_until(&key, '.');
     out->name_hash = labels_hash_name(take_until(&key, '.'), span_of_text(kind), out->name);
     return true;

@@ -7,7 +7,7 @@
 struct reference {
     struct span name, provider; /* "auth" and "@docker"; both point into the value */
     uint64_t name_hash;         /* as in the labels that define the name */
-    bool is_docker, is_middleware;
+    bool is_docker, is_middleware, is_service;
 };
 
 /* Reads the reference at offset *at, which starts as 0. Returns false at the end. */

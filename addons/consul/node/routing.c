@@ -7,6 +7,7 @@
 #include "addons/consul/node/clash.h"
 #include "addons/consul/node/outcome.h"
 #include "addons/consul/node/reference.h"
+#include "addons/consul/node/stack.h"
 #include "base/json_scan.h"
 #include "base/mem.h"
 #include "node/cluster/view/choice.h"
@@ -56,6 +57,9 @@ static struct container *container_new(const struct view *view, const struct vie
                                     .digest = labels_digest(labels),
                                     .is_unhealthy = health_overall(&health) == HEALTH_UNHEALTHY};
     span_take(&container->service, &room);
+    container->stack = fnv64_add(FNV64_START, labels->compose_project) ^
+                       (record.peer.placement.is_local ? record.peer.placement.origin
+                                                       : placement_origin(record.home));
     container->is_local = record.peer.placement.is_local &&
                           record.peer.placement.origin == placement_origin(view->own_tag);
     container->is_unhealthy |= is_strict && health_is_pending(&health);
@@ -142,6 +146,7 @@ static void routing_sweep(struct routing *routing)
     for (size_t i = 0; i < routing->claims.capacity; i++)
         mem_free(routing->claims.slots[i].item);
     table_free(&routing->claims);
+    table_free(&routing->sidecars);
     for (size_t i = 0; i < routing->count; i++) {
         struct container *container = routing->all[i];
 
@@ -208,6 +213,15 @@ static bool definition_is_in(const struct routing *routing, const struct labels 
     return true;
 }
 
+bool routing_differs(const struct routing *routing, const struct labels *labels, uint64_t name_hash)
+{
+    const struct claim *claim = claim_find(routing, name_hash);
+
+    return claim != NULL &&
+           !(definition_is_in(routing, labels, name_hash, claim->definer->labels) &&
+             definition_is_in(routing, claim->definer->labels, name_hash, labels));
+}
+
 /* Returns the container's first label that has this kind of conflict. */
 static const struct label *conflict_find(const struct routing *routing,
                                          const struct container *container, enum conflict_kind kind)
@@ -225,8 +239,7 @@ static const struct label *conflict_find(const struct routing *routing,
             (kind != CONFLICT_SHARED_IN_SERVICE &&
              span_equal(claim->oldest->service, container->service)))
             continue;
-        if (!is_shared || !definition_is_in(routing, own, one->name_hash, claim->definer->labels) ||
-            !definition_is_in(routing, claim->definer->labels, one->name_hash, own))
+        if (!is_shared || routing_differs(routing, own, one->name_hash))
             return one;
     }
     return NULL;
@@ -489,6 +502,8 @@ void routing_resolve(struct routing *routing)
             clash_log_unverified(routing, one,
                                  one->definer == one || container_is_replica(one, one->definer));
     }
+    if (routing->verifies_names)
+        stack_check_references(routing);
     outcome_note_changes(routing);
 }
 

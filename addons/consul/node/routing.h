@@ -14,10 +14,11 @@ struct routing {
     struct table by_id;
     struct container **all; /* also those that have gone since routing_resolve */
     size_t count, capacity;
-    size_t sorted_count; /* this many at the start are sorted by age */
-    struct table claims; /* struct claim, by the hash of a name or of a service */
-    bool is_strict;      /* --consul-mode; set it before routing_load */
-    bool verifies_names; /* --consul-verify-names; likewise */
+    size_t sorted_count;   /* this many at the start are sorted by age */
+    struct table claims;   /* struct claim, by the hash of a name or of a service */
+    struct table sidecars; /* struct container, by the other containers' services that it names */
+    bool is_strict;        /* --consul-mode; set it before routing_load */
+    bool verifies_names;   /* --consul-verify-names; likewise */
     bool is_following, is_loaded;
     struct blob *last_loaded;
     uint64_t generation, resolved_generation; /* the first counts changes of containers */
@@ -37,6 +38,8 @@ void routing_resolve(struct routing *);
 bool routing_is_unchanged(const struct routing *, unsigned part, uint64_t generation);
 /* Returns true if this kind of client (loopback.h) gets a definition of the name. */
 bool routing_defines(const struct routing *, uint64_t name_hash, bool is_external);
+/* Returns true if the definition that has won this name is not the one in these labels. */
+bool routing_differs(const struct routing *, const struct labels *, uint64_t name_hash);
 /* Return the labels that apply to a container, and those that define the name of a LABEL_SHARED
  * among them. The first returns NULL if the container gets no routes. */
 const struct labels *routing_of_peer(const struct routing *, const struct view *,

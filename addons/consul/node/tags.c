@@ -6,9 +6,13 @@
 #include <stdio.h>
 
 #include "addons/consul/node/dependency.h"
+#include "addons/consul/node/guard.h"
+#include "addons/consul/node/stack.h"
+#include "base/ascii.h"
 #include "base/mem.h"
 
 #define SUFFIX_BYTES sizeof "-0123456789abcdef"
+#define NO_CLIENT    "255.255.255.255/32"
 
 struct tag_writer {
     struct buffer *tags;
@@ -78,10 +82,13 @@ static void tags_add_label(const struct tag_writer *writer, const struct labels 
     char room[SUFFIX_BYTES];
 
     tag_add(tags, label->key, "=", span_of(NULL, 0));
-    while ((labels->has_provider || labels->has_renamed) && reference_next(label, &at, &one)) {
+    while ((labels->has_provider || labels->has_renamed || label->leaves_stack) &&
+           reference_next(label, &at, &one)) {
         const char *suffix =
             reference_may_be_in_catalogue(&one) ? tags_suffix(labels, one.name_hash, room) : "";
 
+        if (label->leaves_stack)
+            suffix = STACK_MISSING_SUFFIX;
         if (*suffix == '\0' && !tags_drop_provider(writer, labels, &one))
             continue;
         buffer_add(tags, label->value.data + copied, at - one.provider.len - copied);
@@ -159,8 +166,114 @@ static void tags_add_dependencies(const struct tag_writer *writer)
                         all[i].is_http ? "traefik.http.middlewares." : "traefik.tcp.middlewares.");
         buffer_add_span(&key, all[i].reference.name);
         tag_add(writer->tags, buffer_span(&key),
-                ".ipallowlist.sourcerange=", span_of_text("255.255.255.255/32"));
+                ".ipallowlist.sourcerange=", span_of_text(NO_CLIENT));
         buffer_free(&key);
+    }
+    mem_free(all);
+}
+
+static void tags_add_priority(struct buffer *tags, struct span router, int64_t priority)
+{
+    char text[sizeof "-9223372036854775808"];
+
+    snprintf(text, sizeof text, "%" PRId64, priority);
+    tag_add(tags, router, ".priority=", span_of_text(text));
+}
+
+/* A guard needs a service that always exists. For TCP, Traefik has none, but the labels have. */
+static void tags_add_guard_service(struct buffer *tags, const struct labels *labels,
+                                   struct span guard, bool is_http)
+{
+    struct span prefix = span_of_text("traefik.tcp.services.");
+    char room[SUFFIX_BYTES];
+    struct buffer name;
+
+    buffer_init(&name, SIZE_MAX / 2);
+    buffer_add_text(&name, is_http ? "noop@internal" : "");
+    for (const struct label *one = labels->all; one < labels->all + labels->count; one++)
+        if (name.len == 0 && one->name.len > prefix.len &&
+            ascii_equal_nocase(span_of(one->name.data, prefix.len), prefix)) {
+            buffer_add(&name, one->name.data + prefix.len, one->name.len - prefix.len);
+            buffer_add_text(&name, tags_suffix(labels, one->name_hash, room));
+        }
+    tag_add(tags, guard, ".service=", buffer_span(&name));
+    buffer_free(&name);
+}
+
+/* The guard keeps the router's TLS options, because Traefik uses the default ones for a host name
+ * whose routers disagree. The digest gives different definitions different names. */
+static void tags_add_guard(struct buffer *tags, const struct labels *labels,
+                           const struct guard_router *router)
+{
+    char suffix[sizeof "-guard" + SUFFIX_BYTES], middleware[sizeof "aurora-deny" + SUFFIX_BYTES];
+    uint64_t digest = labels_digest(labels);
+    bool is_http = router->label->is_http;
+    struct buffer key;
+
+    snprintf(suffix, sizeof suffix, "-guard-%016" PRIx64, digest);
+    snprintf(middleware, sizeof middleware, "aurora-deny-%016" PRIx64,
+             digest ^ router->label->name_hash);
+    buffer_init(&key, SIZE_MAX / 2);
+    buffer_add_span(&key, router->label->name);
+    buffer_add_text(&key, suffix);
+    tags_add_priority(tags, buffer_span(&key), guard_priority(router));
+    tags_add_guard_service(tags, labels, buffer_span(&key), is_http);
+    tag_add(tags, buffer_span(&key), ".middlewares=", span_of_text(middleware));
+    tag_add(tags, span_of_text(is_http ? "traefik.http.middlewares." : "traefik.tcp.middlewares."),
+            middleware, span_of_text(".ipallowlist.sourcerange=" NO_CLIENT));
+    buffer_add_text(&key, ".");
+    size_t prefix_len = key.len;
+    for (const struct label *one = labels->all; one < labels->all + labels->count; one++) {
+        if (one->name_hash != router->label->name_hash || labels_field_begins(one, "priority") ||
+            labels_field_begins(one, "service") || labels_field_begins(one, "middlewares"))
+            continue;
+        key.len = prefix_len;
+        buffer_add_span(&key, one->field);
+        tag_add(tags, buffer_span(&key), "=", one->value);
+    }
+    buffer_free(&key);
+}
+
+/* Adds the guards of the other containers that route to this service, because Traefik forgets
+ * their labels while they get no traffic. A default rule would mean another host name here. */
+static bool tags_add_sidecar_guards(const struct tag_writer *writer, const struct label *service)
+{
+    const struct container *sidecar;
+    size_t before = writer->tags->len;
+
+    TABLE_FOREACH(sidecar, &writer->routing->sidecars, service->name_hash) {
+        const struct labels *labels = stack_definer(sidecar)->labels;
+        struct guard_router *all;
+        size_t count = guard_plan(labels, &all);
+
+        for (size_t i = 0; i < count; i++)
+            if (all[i].has_guard && all[i].has_rule && all[i].label->is_http)
+                tags_add_guard(writer->tags, labels, &all[i]);
+        mem_free(all);
+    }
+    return writer->tags->len > before;
+}
+
+/* Adds the priorities and guards of the routers. Traefik creates no default router beside a
+ * sidecar's guard, so that router then needs a tag. */
+static void tags_add_guards(const struct tag_writer *writer, bool has_sidecar)
+{
+    struct guard_router *all;
+    size_t count = guard_plan(writer->definition, &all);
+
+    for (const struct guard_router *one = all; one < all + count; one++) {
+        const struct label *given =
+            labels_find(writer->definition, &(struct label){.name_hash = one->label->name_hash,
+                                                            .field = span_of_text("priority")});
+
+        if (one->priority != one->given)
+            tags_add_priority(writer->tags, one->label->name, one->priority);
+        else if (given != NULL)
+            tags_add_label(writer, writer->definition, given);
+        else if (one->label->is_implicit && has_sidecar)
+            tags_add_priority(writer->tags, one->label->name, 0);
+        if (one->has_guard)
+            tags_add_guard(writer->tags, writer->definition, one);
     }
     mem_free(all);
 }
@@ -170,14 +283,19 @@ static void tags_add_dependencies(const struct tag_writer *writer)
 static void tags_add_definition(const struct tag_writer *writer)
 {
     const struct labels *definition = writer->definition;
+    bool has_guards = writer->routing->verifies_names, has_sidecar = false;
 
     for (size_t i = 0; i < definition->count; i++) {
         const struct label *label = &definition->all[i], *first = definition->all;
 
         while (first->name_hash != label->name_hash)
             first++;
+        if (has_guards && label->kind == LABEL_ROUTER && labels_field_begins(label, "priority"))
+            continue; /* see tags_add_guards */
         if (label->kind == LABEL_SERVICE) {
             tags_add_service(writer, label, first == label);
+            if (first == label && !label->is_renamed)
+                has_sidecar |= tags_add_sidecar_guards(writer, label);
         } else if (label->kind == LABEL_SHARED && first == label) {
             tags_add_shared(writer, routing_of_name(writer->routing, label), label->name_hash);
         } else if (label->kind == LABEL_SETTING ||
@@ -185,6 +303,8 @@ static void tags_add_definition(const struct tag_writer *writer)
             tags_add_label(writer, definition, label);
         }
     }
+    if (has_guards)
+        tags_add_guards(writer, has_sidecar);
     tags_add_dependencies(writer);
     /* Replicas get their definer's names, or the default rule would define their router twice. */
     if (definition->container.len > 0)

@@ -60,13 +60,17 @@ def routers(found: Definitions) -> list[dict[str, str]]:
     return [fields for (kind, _), fields in found.items() if kind == "routers"]
 
 
+def priority(router: dict[str, str]) -> int:
+    return int(router.get("priority", 0)) or len(router["rule"])
+
+
 def winners(candidates: list[dict[str, str]], request: Request) -> list[dict[str, str]]:
-    """The longest matching rule wins, and a tie may go either way."""
+    """The highest priority wins, and a tie may go either way."""
     entry, host, path = request
     facts = {f"Host(`{host}`)", f"Path(`{path}`)"}
     matches = [one for one in candidates if entry in one.get("entrypoints", entry).split(",")
                and any(set(part.split(" && ")) <= facts for part in one["rule"].split(" || "))]
-    return [one for one in matches if all(len(one["rule"]) >= len(o["rule"]) for o in matches)]
+    return [one for one in matches if all(priority(one) >= priority(o) for o in matches)]
 
 
 def login(reference: str, found: Definitions, is_own: bool = False) -> str | None:
@@ -76,7 +80,7 @@ def login(reference: str, found: Definitions, is_own: bool = False) -> str | Non
     if not reference:
         return ""
     if provider and not (is_own and fields):
-        return "docker"
+        return "docker" if name in ("auth", "all") else None
     if fields and "ipallowlist.sourcerange" in fields:
         return FORBIDDEN[1]
     return fields and (fields.get(LOGIN) or login(fields["chain.middlewares"], found, is_own))
@@ -99,6 +103,8 @@ def predict(node: Node) -> dict[Request, set[Result]]:
                 servers[name].add(one["Service"]["Address"])
     valid = [{**one, "login": passed} for one in routers(merged)
              if (passed := login(one.get("middlewares", ""), merged)) is not None]
+    servers["services", "noop@internal"].add("")
+    valid = [one for one in valid if servers["services", one["service"]]]
     return {request: {FORBIDDEN if one["login"] == FORBIDDEN[1] else (address, one["login"])
                       for one in winners(valid, request)
                       for address in servers["services", one["service"]]} for request in REQUESTS}
@@ -113,14 +119,19 @@ class Container:
     name: str
     labels: Labels
     created: int
+    project: str
     is_unhealthy: bool = False
     is_in_maintenance: bool = False
 
-    def accepts(self, request: Request, passed: str) -> bool:
+    def services(self) -> set[str]:
+        own = definitions(self.labels, self.service, self.name)
+        return {name for kind, name in own if kind == "services"}
+
+    def accepts(self, request: Request, passed: str, services: set[str]) -> bool:
         """Judges by its own labels. A bare name that it does not define means the catalogue's."""
         own = definitions(self.labels, self.service, self.name)
         wanted = [login(one.get("middlewares", ""), own, True)
-                  for one in winners(routers(own), request)]
+                  for one in winners(routers(own), request) if one["service"] in services]
         return passed in wanted or (None in wanted and passed != "")
 
     def rules(self) -> set[tuple[str, str]]:
@@ -142,12 +153,16 @@ def random_labels(chance: random.Random) -> Labels:
     drawn[f"middlewares.auth.{LOGIN}"] = pick(["", "", "ada", "kai"])
     drawn["middlewares.all.chain.middlewares"] = pick(["", "", "auth", "auth@docker"])
     drawn[f"services.{pick(['web', 'shop-web'])}.loadbalancer.server.port"] = pick(["", "8080"])
-    names = chance.sample(["web", "shop-web", "admin", "blog"], pick([0, 1, 1, 1, 2]))
-    references = ["", "auth@docker", "all@docker", "auth", "all"]
+    names = chance.sample(["web", "shop-web", "admin", "blog"], pick([0, 1, 1, 2, 2]))
+    references = ["", "", "auth@docker", "all@docker", "auth", "all", "gone@docker", "gone@file"]
     for name in names:
         drawn[f"routers.{name}.rule"] = pick(RULES)
         drawn[f"routers.{name}.entrypoints"] = pick(["", "", "", "inner", "outer,inner"])
         drawn[f"routers.{name}.middlewares"] = pick(references)
+        drawn[f"routers.{name}.service"] = pick([""] * 9 + ["web", "shop-web", "web-shop"])
+        # Only Traefik knows the default rule's length, so the reference asks for a priority.
+        is_optional = drawn[f"routers.{name}.rule"] or len(names) == 1
+        drawn[f"routers.{name}.priority"] = pick(["1", "2", *[""] * (4 if is_optional else 0)])
     return {f"traefik.http.{key}": value for key, value in drawn.items() if value}
 
 
@@ -170,10 +185,11 @@ class Stacks:
             labels = {key: pick([value, pick(RULES[:-1])]) if key.endswith("rule") else
                       labels.get(key, value) if key.endswith(("login", "entrypoints")) else value
                       for key, value in other.labels.items()}
-        one = self.running[address] = Container(service, pick(NAMES), labels, step)
+        name = pick(NAMES)
+        one = self.running[address] = Container(service, name, labels, step, name.split("-")[0])
         add(self.node, address, service, address=address, port=8080, metadata={
             "created": f"2026-01-01T00:00:00.{step:09}Z", "container": one.name,
-            "compose_project": "shop", "compose_service": "web",
+            "compose_project": one.project, "compose_service": "web",
             "labels": {"traefik.enable": "true", **labels}})
         report(self.node, address, health="healthy", maintenance=False)
 
@@ -199,10 +215,18 @@ class Stacks:
             yield step
 
     def violations(self, results: dict[Request, set[Result]]) -> list[tuple[Request, Result]]:
+        everyone = self.running.values()
+
+        def projects(old: Container) -> set[str]:
+            return {one.project for one in everyone if one is old or one.may_wait_for(old)}
+
         def is_allowed(request: Request, address: str, passed: str) -> bool:
+            """The router is the container's own, or a sidecar's in the same project."""
             one = self.running[address]
-            return any((old is one or one.may_wait_for(old)) and old.accepts(request, passed)
-                       for old in self.running.values())
+            return any(front.accepts(request, passed, old.services() if front is old else
+                                     old.services() - front.services())
+                       for old in everyone if old is one or one.may_wait_for(old)
+                       for front in everyone if projects(front) & projects(old))
 
         return [(request, result) for request, found in results.items() for result in found
                 if result != FORBIDDEN and not is_allowed(request, *result)]

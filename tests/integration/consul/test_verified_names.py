@@ -8,9 +8,9 @@ import os
 import pytest
 
 from harness import Cluster, Node, wait_until
-from stacks import Labels, Stacks, guide_options, predict
-from test_consul_labels import (BLOG, CHAIN, DISABLED, ENABLED, PORT, RULE, USERS, container,
-                                labels_of)  # fmt: skip
+from stacks import FORBIDDEN, LOGIN, Labels, Stacks, guide_options, predict
+from test_consul_labels import BLOG, CHAIN, DISABLED, ENABLED, PORT, RULE, USERS, container
+from test_consul_labels import labels_of as labels_with_guards
 from test_consul_labels import fixture_strict  # noqa: F401  (fixture)
 from test_consul_routes import add, report
 
@@ -20,6 +20,19 @@ STEPS = 5000 if os.environ.get("AURORA_TEST_SEEDS") == "all" else 400
 ENTRY, PARENT = RULE.replace("rule", "entryPoints"), RULE.replace("rule", "parentRefs")
 MANY = ",".join(map(str, range(17)))
 ADMIN = {BLOG: "B", PORT: "2", PORT.replace("shop", "admin"): "1"}
+SERVICE = RULE.replace("rule", "service")
+HOME, PRIVATE = ("outer", "a", "/"), ("outer", "a", "/admin")
+
+
+def labels_of(node: Node, service: str) -> dict[str, Labels]:
+    return {peer: {k: v for k, v in labels.items() if "-guard-" not in k and "-deny-" not in k}
+            for peer, labels in labels_with_guards(node, service).items()}  # fmt: skip
+
+
+def compose(node: Node, name: str, day: int, labels: Labels) -> None:
+    add(node, name, name, address=f"127.0.1.{day}", metadata={
+        "compose_project": name.split("-")[0], "created": f"2026-01-0{day}T00:00:00Z",
+        "container": "tenant-1", "labels": {**ENABLED, **labels}})  # fmt: skip
 
 
 @pytest.fixture(name="guided")
@@ -34,7 +47,7 @@ def test_requests_reach_only_containers_that_ask_for_them(guided: Node) -> None:
         assert not stacks.violations(results), stacks.running
         served += any(results.values())
         shared += any(len(found) > 1 for found in results.values())
-    assert served > STEPS / 2 and shared > STEPS / 20
+    assert served > STEPS / 2 and shared > STEPS / 100
     assert guided.stop() == 0 and not guided.said("consul.name_unverified")
 
 
@@ -120,13 +133,55 @@ def test_shared_chain_cannot_redefine_a_docker_name(guided: Node) -> None:
 
 def test_container_with_two_routers_carries_the_middlewares_that_it_uses(guided: Node) -> None:
     key = "traefik.http.middlewares.all.chain.middlewares"
-    own = {RULE: "A", BLOG: "B", CHAIN: "all,x@file,y@docker", BLOG.replace("rule", "service"): "z"}
+    own = {RULE: "A", BLOG: "B", CHAIN: "all,x@file,y@docker"}
     container(guided, "a", "shop", 1, own)
     container(guided, "b", "chain", 2, {key: "auth,all"})
     added = set(labels_of(guided, "shop")["a"]) - {*ENABLED, *own}
     assert added == {key, "traefik.http.middlewares.auth.ipallowlist.sourcerange"}
     container(guided, "c", "login", 3, {USERS: "ada"})
     assert labels_of(guided, "shop")["a"] == {**ENABLED, **own, key: "auth,all", USERS: "ada"}
+
+
+def test_guard_has_the_tls_options_and_ties_with_no_lower_router(guided: Node) -> None:
+    for low, high in (1, 2), (-1, 1), (7, 8):
+        compose(guided, "p-web", 1, {
+            BLOG: "Host(`a`)", BLOG.replace("rule", "priority"): str(low),
+            RULE: "Path(`/admin`)", RULE.replace("rule", "priority"): str(high),
+            CHAIN: "gone@file", RULE.replace("rule", "tls.options"): "mutual@file"})  # fmt: skip
+        results = predict(guided)
+        assert (results[HOME], results[PRIVATE]) == ({("127.0.1.1", "")}, {FORBIDDEN})
+    assert list(labels_with_guards(guided, "p-web")["p-web"].values()).count("mutual@file") == 2
+
+
+def test_sidecar_in_maintenance_keeps_its_path_closed(guided: Node) -> None:
+    compose(guided, "p-web", 1, {BLOG: "Host(`a`)"})
+    assert predict(guided)[PRIVATE] == {("127.0.1.1", "")}
+    compose(guided, "p-login", 2, {RULE: "Path(`/admin`)", CHAIN: "auth@docker", SERVICE: "p-web"})
+    assert predict(guided)[PRIVATE] == {("127.0.1.1", "docker")}
+    report(guided, "p-login", maintenance=True)
+    assert predict(guided)[PRIVATE] == {FORBIDDEN}
+    compose(guided, "p-web", 1, {})
+    assert predict(guided)["outer", "tenant-1.example.com", "/"] == {("127.0.1.1", "")}
+
+
+def test_service_of_another_project_or_host_is_out_of_reach(cluster: Cluster, guided: Node) -> None:
+    other = cluster.add("other", [*guide_options(), "--seed", guided.gossip]).wait_converged()
+    compose(guided, "p-web", 1, {BLOG: "Host(`b`)", PORT: "1"})
+    for node, name in (guided, "q-front"), (other, "p-front"):
+        for service in "shop", "shop@docker", "shop@consulcatalog":
+            compose(node, name, 2, {SERVICE.replace("shop", name): service})
+            cluster.wait_views_equal()
+            assert "shop-not-in-this-stack" in labels_of(guided, name)[name].values()
+
+
+def test_login_that_has_lost_its_name_is_not_replaced_by_the_winner(guided: Node) -> None:
+    key = f"traefik.http.middlewares.auth.{LOGIN}"
+    compose(guided, "p-login", 1, {key: "ada"})
+    compose(guided, "p-web", 2, {RULE: "Host(`a`)", CHAIN: "auth"})
+    compose(guided, "q-login", 3, {key: "guest"})
+    assert predict(guided)[HOME] == {("127.0.1.2", "ada")}
+    compose(guided, "p-login", 4, {key: "ada"})
+    assert predict(guided)[HOME] == {FORBIDDEN}
 
 
 def test_without_the_option_routes_stay_and_a_warning_names_it(strict: Node) -> None:

@@ -125,6 +125,17 @@ def test_missing_login_does_not_open_its_path(traefik: pathlib.Path, town: Town)
     wait_until(lambda: send(("outer", "a", "/admin")) == {("127.0.1.1", "ada")}, 60, "it logs in")
 
 
+def test_guard_closes_tcp_connections(traefik: pathlib.Path, town: Town) -> None:
+    labels = {f"traefik.tcp.routers.{key}": value for key, value in {
+        "all.rule": "HostSNI(`*`)", "admin.rule": "ClientIP(`127.0.0.0/8`)",
+        "admin.entrypoints": "inner", "admin.middlewares": "gone@file"}.items()}  # fmt: skip
+    container(town.node, "site", "shop", 1, labels, address="127.0.1.1", port=8080)
+    start_traefik(town, traefik)
+    wait_until(lambda: send(("outer", "a", "/")), 60, "the site is routed")
+    with pytest.raises(ConnectionResetError):
+        wait_until(lambda: send(("inner", "a", "/")), 60, "the other entry point is routed")
+
+
 def test_default_rule_reads_the_compose_service_and_skips_disabled_instances(
     traefik: pathlib.Path, town: Town
 ) -> None:
