@@ -133,8 +133,6 @@ static bool resumes_check(const struct gossip *g, const struct saved_peer *saved
     if (record->home != g->tag || health_is_paused(health)) {
         enum restore_verdict verdict = saved_peer_judge(g, saved);
         bool was_copy = record->seq == conflict_standby_seq(record->seq);
-        if (was_copy && record->home == g->tag && orphan_left_ms(g, record) > 0)
-            verdict = RESTORE_LIST; /* the running members list it */
         return can_move(g, record, health) &&
                (verdict == RESTORE_LIST || (verdict == RESTORE_HOLD && !was_copy));
     }

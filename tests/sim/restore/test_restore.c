@@ -106,7 +106,7 @@ Test(restore, reboot_keeps_restored_copies_whose_host_is_still_unreachable)
     for (size_t i = 0; i < 4; i++) {
         boot();
         stop_all_for(MINUTES_MS);
-        h->nodes[C].network_ms = history_now_ms(h) + 2 * HISTORY_MINUTE_MS;
+        h->nodes[C].network_ms = history_now_ms(h) + 7 * HISTORY_MINUTE_MS / 2;
         history_start(h, A, 0);
         start_for(B, 0, HISTORY_MINUTE_MS / 2);
         history_stop(h, i % 2);
@@ -205,10 +205,10 @@ Test(restore_extended, unknown_member_counts_once_it_has_run_for_a_day)
 {
     boot();
     stop_and_write(A, B, 0);
-    start_for(JOINER, START_EMPTY, MINUTES_MS);
-    history_stop(h, B);
     history_stop(h, C);
-    history_run_for(h, LONG_MS);
+    start_for(JOINER, START_EMPTY, LONG_MS + HISTORY_HOUR_MS);
+    history_stop(h, B);
+    history_run_for(h, MINUTES_MS);
     history_start(h, A, 0);
     judge();
     cr_assert_not(cluster_sees_peer(c, JOINER, "checked-movable-n1-0"));
@@ -217,10 +217,12 @@ Test(restore_extended, unknown_member_counts_once_it_has_run_for_a_day)
 Test(restore_extended, lone_home_node_that_has_run_for_a_day_knows_its_own_peers)
 {
     boot();
+    cluster_set_clock(c, B, 2000); /* so that B does not yield to a later stop */
+    history_run_for(h, HISTORY_MINUTE_MS);
     stop_all_for(LONG_MS);
     start_for(A, 0, HISTORY_MINUTE_MS);
     history_write(h, A, 0);
-    history_run_for(h, LONG_MS);
+    history_run_for(h, 2 * LONG_MS);
     history_start(h, B, 0);
     judge();
 }
@@ -254,4 +256,39 @@ Test(restore_extended, reboot_after_an_outage_makes_no_member_better_informed)
     start_for(C, 0, MINUTES_MS);
     history_start(h, B, 0);
     judge();
+}
+
+/* The lease ends only some seconds after the deregistration has arrived. */
+Test(restore_extended, deletion_that_runs_out_on_arrival_still_ends_the_lease)
+{
+    const char *id = "permanent-pinned-n0-0";
+
+    boot();
+    stop_and_write(A, B, 0);
+    history_run_for(h, HISTORY_DAY_MS - HISTORY_MINUTE_MS);
+    start_for(A, START_OLD_DATE | START_LATE_NETWORK, HISTORY_MINUTE_MS);
+    cr_assert_neq(cluster_wait_at(c, A, peer_hidden(id), HISTORY_MINUTE_MS), CLUSTER_NEVER);
+    cluster_set_clock(c, A, 0);
+    judge();
+    cr_assert_eq(cluster_peer_ups(c, A, id), 1);
+}
+
+/* Two restarted nodes cannot declare C dead, and pass on the ALIVE from their disks. B's peers have
+ * expired at those nodes, because its host was switched off first. */
+Test(restore_extended, member_that_stays_down_does_not_count_as_running)
+{
+    for (unsigned start = 0; start <= START_LATE_NETWORK; start += START_LATE_NETWORK) {
+        c = scene_new(&(struct cluster_options){
+            .nodes = HISTORY_NODES, .seeds = HISTORY_NODES, .hides_refusals = true});
+        h = history_new(c);
+        start_for(JOINER, START_EMPTY, HISTORY_MINUTE_MS);
+        history_stop(h, B);
+        h->nodes[B].network_ms = UINT64_MAX;
+        history_run_for(h, MINUTES_MS);
+        stop_all_for(LONG_MS);
+        history_start(h, A, 0);
+        start_for(JOINER, 0, MINUTES_MS);
+        history_start(h, B, start);
+        judge();
+    }
 }

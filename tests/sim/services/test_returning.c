@@ -197,6 +197,8 @@ Test(returning, own_peer_survives_a_weekend_that_began_earlier_for_its_host)
     cluster_start(c, OTHER);
     cluster_start(c, AWAY);
     cluster_run_for(c, LATER_MS);
+    cluster_restart(c, AWAY, DISK_LATEST); /* which must not make it look better informed */
+    cluster_run_for(c, LATER_MS);
     cluster_start(c, HOME);
     expect_after(LATER_MS, true);
     cr_assert_eq(service_grade(service, OTHER), CHOICE_GOOD);
