@@ -10,7 +10,7 @@ import { faultOf, invalid, isNodeFault } from './error.js';
 import { Emitter } from './events.js';
 import { isNode } from './host.js';
 import { endpointOf, request } from './request.js';
-import { Socket } from './socket.js';
+import { QUIET_MS, Socket } from './socket.js';
 import { pause } from './timers.js';
 
 /** Maximum number of endpoints. Each one that is down costs a timeout whenever all are tried. */
@@ -28,6 +28,8 @@ export const RETRY_MAX_MS = 30000;
 /* Maximum random delay before switching to another node, so that not all clients of a failed node
  * arrive there at once. */
 const JITTER_MS = 250;
+const FORGET_MS = 3000; /* so that two nodes that keep failing cannot hide a third that works */
+const PROBE_MS = 500; /* a failover may take 5 s, of which detecting a frozen node takes 4 */
 const TOKEN_SEGMENT = /\/access_token=([^/]*)/;
 
 /** Returns how long to wait after this many consecutive failures: exponential backoff with a cap.
@@ -45,8 +47,12 @@ export class Nodes extends Emitter {
   urls = [];
   /** The node that answered last, or initially the first one. */
   current = '';
-  /** @type {Map<string, number>} for nodes that are failing, the time of the last failure */
+  /** @type {Map<string, number>} for nodes that are failing, the time of the last failure; oldest
+   * first */
   #failedAt = new Map();
+  /** @type {Set<string>} the nodes in #failedAt whose failure does not count */
+  #forgotten = new Set();
+  #workingSince = Infinity; /* since when `current` has worked without a failure */
   options;
   nextSearchAt = 0; /* when choose() may ask all nodes for a complete list again */
   /** @type {Set<Socket>} all open WebSockets */
@@ -78,7 +84,7 @@ export class Nodes extends Emitter {
     });
     this.on('closed', ({ socket, error }) => {
       this.#sockets.delete(socket);
-      if (error) this.failed(socket.endpoint, error);
+      if (error) this.failed(socket.endpoint, error, error.code === 'timeout' ? QUIET_MS : 0);
     });
   }
 
@@ -104,23 +110,64 @@ export class Nodes extends Emitter {
 
   /* --- Choosing a node ----------------------------------------------------------------------- */
 
-  /** Returns the nodes in the order to try them: the one that answered last, then those without
-   * failures, then the failed ones, least recent failure first. So a dead node costs only one
-   * timeout before it moves to the end. */
+  /** Returns the nodes in the order to try them. The node that works comes first. The others follow
+   * in the configured order, with failed nodes last, the oldest failure first. A failure is
+   * forgotten once another node has worked for FORGET_MS, but counts again if the node does not
+   * respond to a probe at the next failover. node_order.py and failover.c follow the same rule. */
   order() {
-    const rank = (url) => this.#failedAt.get(url) ?? (url === this.current ? -2 : -1);
+    const failed = [...this.#failedAt.keys()].filter((url) => !this.#forgotten.has(url));
+    const working = this.#failedAt.has(this.current) ? null : this.current;
+    const rank = (url) => (url === working ? -2 : failed.indexOf(url));
     /* The sort is stable, so nodes of equal rank stay in the program's order. */
     return [...this.urls].sort((a, b) => rank(a) - rank(b));
   }
 
+  /** @param {number} workedUntil the time until which `current` has worked */
+  #forgetFailures(workedUntil) {
+    for (const [url, at] of this.#failedAt)
+      if (workedUntil >= Math.max(at, this.#workingSince) + FORGET_MS) this.#forgotten.add(url);
+  }
+
+  /* Yields each node once, in order. Probes all nodes with forgotten failures before it yields one,
+   * since each that is still silent would cost a whole timeout. With two nodes, a probe could not
+   * change the choice. */
+  async *#candidates() {
+    const tried = new Set();
+    const next = () => this.order().find((url) => !tried.has(url)) ?? '';
+    this.#forgetFailures(Date.now());
+    for (;;) {
+      if (this.urls.length > 2 && this.#forgotten.has(next())) await this.#probe();
+      const url = next();
+      if (!url) return;
+      tried.add(url);
+      yield url;
+    }
+  }
+
+  #probe() {
+    const what = { ...this.options, path: '/health', timeoutMs: PROBE_MS };
+    return Promise.all(this.urls.filter((url) => this.#forgotten.has(url)).map((url) =>
+      request(url, what).catch(({ code }) => code === 'timeout' && this.#forgotten.delete(url))));
+  }
+
   answered(endpoint) {
+    if (this.current !== endpoint || this.#workingSince === Infinity)
+      this.#workingSince = Date.now();
+    this.#forgotten.delete(endpoint);
     this.#failedAt.delete(endpoint);
     if (this.current === endpoint) return;
     this.current = endpoint;
     this.emit('endpoint', { endpoint });
   }
 
-  failed(endpoint, error) {
+  /* `waitedMs` is how long the failure took to detect, which does not count as working. */
+  failed(endpoint, error, waitedMs = 0) {
+    if (endpoint === this.current) {
+      this.#forgetFailures(Date.now() - waitedMs);
+      this.#workingSince = Infinity;
+    }
+    this.#forgotten.delete(endpoint);
+    this.#failedAt.delete(endpoint);
     this.#failedAt.set(endpoint, Date.now());
     this.emit('failover', { endpoint, error });
   }
@@ -149,9 +196,9 @@ export class Nodes extends Emitter {
     const { deadlineMs, timeoutMs } = this.options;
     const until = Date.now() + deadlineMs;
     let last = null;
-    for (const endpoint of this.order()) {
-      const leftMs = until - Date.now();
-      if (leftMs <= 0) break;
+    for await (const endpoint of this.#candidates()) {
+      const leftMs = Math.max(0, until - Date.now());
+      if (leftMs === 0 && last) break;
       try {
         const answer = await request(endpoint, { ...this.options, ...what,
                                                  timeoutMs: Math.min(timeoutMs, leftMs) });
@@ -214,13 +261,14 @@ export class Nodes extends Emitter {
     const passed = [];
     let socket = null;
     this.#hasTimedOut = false;
-    for (const endpoint of this.mayOpen ? this.order() : []) {
-      if (socket || signal.aborted || Date.now() >= until) break;
+    for await (const endpoint of this.mayOpen ? this.#candidates() : []) {
+      if (signal.aborted || Date.now() >= until) break;
       const began = Date.now();
       socket = await Socket.open(endpoint, { apiKey, timeoutMs },
                                  (name, event) => this.emit(name, event));
-      if (!socket) passed.push(endpoint);
-      this.#hasTimedOut ||= !socket && Date.now() - began > timeoutMs / 2;
+      if (socket) break;
+      passed.push(endpoint);
+      this.#hasTimedOut ||= Date.now() - began > timeoutMs / 2;
     }
     if (socket || Date.now() >= until)
       for (const url of passed)

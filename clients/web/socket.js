@@ -34,7 +34,7 @@ const MESSAGE_MAX_BYTES = (1 << 20) + (16 << 10);
 const JOB_MAX_BYTES = Math.floor((4 << 20) / 3) + (16 << 10);
 /* After this long without data from the node, the client sends a heartbeat. The node has the same
  * time to respond, plus a moment in case this program was too busy to read the response. */
-const QUIET_MS = 2000;
+export const QUIET_MS = 2000;
 const MOMENT_MS = 100;
 /* Slowest network speed to tolerate. A heartbeat has to wait for earlier data to be sent, so its
  * timeout grows with the amount of that data. */

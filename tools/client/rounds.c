@@ -24,10 +24,16 @@ bool rounds_update_url(const struct rounds *rounds, const char **url)
     return strcmp(before, *url) != 0;
 }
 
+void rounds_on_success(struct rounds *rounds)
+{
+    failover_on_success(&rounds->failover, rounds->node);
+}
+
 void rounds_end(struct rounds *rounds, bool was_heard)
 {
     rounds->in_vain = was_heard ? 1 : rounds->in_vain + 1;
     rounds->was_ever_heard |= was_heard;
+    rounds->failover.is_working &= was_heard; /* a node that passes a request on has not worked */
     if (was_heard || rounds->patience_ms == 0)
         rounds->patience_ms = PATIENCE_LEAST_MS;
 }
@@ -42,7 +48,8 @@ long rounds_advance(struct rounds *rounds, long least_ms)
 {
     bool is_round = rounds->in_vain % rounds->nodes->count == 0;
     long pause_ms = PATIENCE_LEAST_MS;
-    rounds->node = (rounds->node + 1) % rounds->nodes->count;
+    failover_on_failure(&rounds->failover, rounds->node);
+    rounds->node = failover_choose(&rounds->failover, rounds->nodes);
     if (is_round) {
         pause_ms = rounds->patience_ms > least_ms ? rounds->patience_ms : least_ms;
         long most_ms = rounds->is_persistent ? PERSISTENT_MOST_MS : PATIENCE_MOST_MS;

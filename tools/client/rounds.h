@@ -5,6 +5,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "tools/client/failover.h"
 #include "tools/client/nodes.h"
 
 /* Which node a command is connected to, and how many have failed. To begin, set `nodes` and zero
@@ -18,6 +19,7 @@ struct rounds {
     bool is_hasty;
     bool is_persistent; /* never give up, and notice a node's return sooner */
     long patience_ms;
+    struct failover failover;
 };
 
 /* Returns the URL for the next connection. Before a reconnection, finds a local node again. */
@@ -25,6 +27,8 @@ const char *rounds_url(const struct rounds *);
 /* Call this if the node at *url has refused a connection: it may have turned on TLS just after it
  * was looked up. Updates *url, and returns true if that has changed. */
 bool rounds_update_url(const struct rounds *, const char **url);
+/* Call this as soon as the current node works. It may be called repeatedly. */
+void rounds_on_success(struct rounds *);
 /* Call this when the connection to the current node has failed or ended. `was_heard` is true if the
  * node answered. */
 void rounds_end(struct rounds *, bool was_heard);

@@ -145,6 +145,7 @@ static void on_registered(struct session *session, const char *text, const json_
     free(session->token);
     session->token = token != NULL ? memory_own(strdup(token)) : NULL;
     session->is_ready = session->was_ready = true;
+    rounds_on_success(&session->rounds);
     session->was_refused = false;
     session->functions->ready(session, text, registered);
 }
@@ -275,6 +276,7 @@ static void session_begin(struct session *session)
         return;
     }
     session->is_ready = session->was_ready = true;
+    rounds_on_success(&session->rounds);
     session->functions->ready(session, "", NULL);
 }
 

@@ -304,8 +304,11 @@ static void remove_if_listed(struct session *session)
     if ((has_no_node || peer->ticket->is_in_use) &&
         run_ticket_remove(peer->ticket, session->exit) && has_no_node)
         return;
-    for (size_t i = 0; i < nodes->count; i++) /* the session's node comes last */
-        client->nodes.urls[i] = nodes->urls[(session->rounds.node + 1 + i) % nodes->count];
+    size_t order[NODES_MAX];
+    failover_on_failure(&session->rounds.failover, session->rounds.node); /* so it comes last */
+    failover_order(&session->rounds.failover, nodes->count, order);
+    for (size_t i = 0; i < nodes->count; i++)
+        client->nodes.urls[i] = nodes->urls[order[i]];
     for (size_t i = 0; response == NULL && i < nodes->count; i++)
         (void)local_refresh(nodes->urls[i]);
     auto_free char *escaped = client_escape(peer->id);

@@ -144,7 +144,7 @@ static bool listen_to(struct watching *watching)
     bool must_stop = false;
     watching->outcome = STREAM_OPEN;
     watching->status = 0;
-    watching->is_heard = false;
+    watching->is_heard = watching->exec.has_list = false;
     watching->error[0] = '\0';
     watching->error_len = 0;
     sse_begin(&watching->sse);
@@ -158,6 +158,8 @@ static bool listen_to(struct watching *watching)
             watching->outcome = STREAM_INCOMPLETE;
             break;
         }
+        if (watching->exec.command != NULL ? watching->exec.has_list : watching->is_heard)
+            rounds_on_success(&watching->rounds);
         if (has_token_changed(watching)) {
             watching->outcome = STREAM_NEW_TOKEN;
             break;

@@ -191,6 +191,7 @@ bool watch_exec_step(struct watch_exec *exec, const char *url)
     if (fault == NULL && json_is_array(json_object_get(parsed, "peers"))) {
         auto_free char *peers = memory_own(json_text_member(text, "peers"));
         exec->bad_lists = 0;
+        exec->has_list = true;
         list_pass(exec, peers);
         return true;
     }

@@ -19,6 +19,7 @@ struct watch_exec {
     long retry_ms;      /* delay after the last failed run, or 0 if it succeeded */
     long probe_ms;      /* earliest time of the next probe */
     unsigned bad_lists; /* consecutive lists from the current node that were not complete */
+    bool has_list;      /* the current node has returned a complete list */
 };
 
 /* `query` has the filters, and is empty or begins with '?'. */

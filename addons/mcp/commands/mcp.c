@@ -18,6 +18,7 @@
 #include "crypto/key.h"
 #include "tools/client/admin.h"
 #include "tools/client/command.h"
+#include "tools/client/failover.h"
 #include "tools/client/json_text.h"
 #include "tools/client/memory.h"
 #include "tools/client/secrets.h"
@@ -69,7 +70,7 @@ struct session {
     /* Comma-separated ids of the latest messages. Requests contain them, so that no other node
      * delivers these messages again. */
     char had[HAD_MAX_BYTES];
-    size_t node; /* index of the node to try first */
+    struct failover failover;
     char *input;
     size_t input_len;
     long alive_ms;
@@ -205,7 +206,7 @@ static struct curl_slist *passing_headers(const json_t *message)
 static void passing_send(struct session *session, struct passing *passing)
 {
     const struct nodes *nodes = &session->request->client.nodes;
-    const char *url = nodes->urls[passing->node % nodes->count];
+    const char *url = nodes->urls[passing->node];
     auto_free char *path =
         memory_format("%s?paged=%s%s%s", session->path, session->is_paged ? "true" : "false",
                       session->had[0] != '\0' ? "&had=" : "", session->had);
@@ -257,7 +258,7 @@ static void passing_begin(struct session *session, const char *text, json_t *mes
 {
     struct passing *passing = memory_own(calloc(1, sizeof *passing));
     passing->session = session;
-    passing->node = session->node;
+    passing->node = failover_choose(&session->failover, &session->request->client.nodes);
     passing->text = memory_own(strdup(text));
     passing->id = json_incref(json_object_get(message, "id"));
     passing->headers = passing_headers(message);
@@ -308,7 +309,7 @@ static bool passing_retry(struct session *session, struct passing *passing)
          session->has_input_ended || client_now_ms() >= passing->begun_ms + client->timeout_ms))
         return false;
     passing_close(session, passing);
-    passing->node++;
+    passing->node = failover_choose(&session->failover, &client->nodes);
     if (has_tried_all)
         passing->due_ms = client_now_ms() + RETRY_MS;
     else
@@ -321,7 +322,7 @@ static bool passing_retry(struct session *session, struct passing *passing)
 static void passing_fail(const struct passing *passing, CURLcode code, const json_t *answer)
 {
     const struct nodes *nodes = &passing->session->request->client.nodes;
-    const char *url = nodes->urls[passing->node % nodes->count];
+    const char *url = nodes->urls[passing->node];
     const char *error = json_text_of(answer, "error");
     bool is_lost = passing->if_lost != NULL && error == NULL && !is_unreceived(passing, answer);
     char text[1024];
@@ -361,17 +362,16 @@ static bool passing_authorise(struct session *session, struct passing *passing)
 
 static void passing_end(struct session *session, struct passing *passing, CURLcode code)
 {
-    size_t count = session->request->client.nodes.count;
     fflush(passing->out);
     json_auto_t *answer = passing->answer_len > 0 ? json_text_read(passing->answer, 0) : NULL;
     if (admin_is_refused(http_status(passing), json_text_of(answer, "error")) &&
         passing_authorise(session, passing))
         return;
     bool has_failed = code != CURLE_OK || http_status(passing) == 503;
-    if (!has_failed)
-        session->node = passing->node % count;
-    else if (session->node == passing->node % count)
-        session->node = (session->node + 1) % count;
+    if (has_failed)
+        failover_on_failure(&session->failover, passing->node);
+    else
+        failover_on_success(&session->failover, passing->node);
     if (has_failed && !passing->is_answered &&
         (passing->if_lost == NULL || is_unreceived(passing, answer)) &&
         passing_retry(session, passing))
@@ -522,7 +522,7 @@ static char *default_name(void)
 
 static enum exit_status mcp(const struct request *request)
 {
-    struct session session = {.request = request, .node = request->client.nodes.last};
+    struct session session = {.request = request, .failover.first = request->client.nodes.last};
     auto_free char *own = default_name();
     const char *given = request_option(request, "name");
     session.name = given != NULL ? given : own;

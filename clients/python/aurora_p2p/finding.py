@@ -276,7 +276,7 @@ async def _best_list(nodes: Nodes, filters: Params) -> Message:
             with contextlib.suppress(AuroraError, asyncio.TimeoutError):
                 url, other = await task
                 if other.get("complete") is not False:
-                    nodes.urls.sort(key=url.__ne__)
+                    nodes.worked(url)
                     return other
     finally:
         for one in tasks:

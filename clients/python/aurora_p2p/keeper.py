@@ -209,7 +209,7 @@ class Keeper(Changing):
 
     def _broke(self, connection: Connection) -> None:
         if not isinstance(connection.fault, AuroraStopped):
-            self._nodes.failed(connection.url)
+            self._nodes.failed(connection.url, connection.fault)
         self._is_connecting = self._task is not None
         self._broke_at = time.monotonic()
         # A stopping node sends its clients to nodes that are ready, so reconnect immediately.

@@ -34,6 +34,7 @@ from .errors import (
 )
 from .identity import json_text
 from .loop import closed_on_error, wait_for
+from .node_order import NodeOrder
 from .route import HEAD_MAX_BYTES, Link, host_of, tls_context
 from .version import __version__
 from .websocket import digest_of
@@ -49,6 +50,8 @@ EVENT_MAX_BYTES = 4 * 1024 * 1024  # events from nodes are much smaller
 READ_BYTES = 65536
 LINKS_KEPT = 8
 HASTE_S = 3.0  # connection timeout while there are other nodes to try
+PROBE_S = 0.5  # a failover may take 5 s, of which detecting a frozen node takes 4
+UNANSWERED_S = 2.0  # a connection that times out has owed a response for at least this long
 UNKNOWN_AUTHORITY = (18, 19, 20, 21)  # OpenSSL's X509_V_ERR_... codes for an unknown issuer
 STATUS = re.compile(rb"HTTP/1\.([01]) (\d{3})[^\r\n]*\r\n")
 HOST_AND_PORT = re.compile(r"([\w.-]+|\[[0-9a-fA-F:.]+\]):\d+(/.*)?")
@@ -249,14 +252,15 @@ class Stream:
 
 
 class Nodes:
-    """The nodes of a cluster. `timeout` is the limit for a complete response from one node. The
-    node that last worked is tried first."""
+    """The nodes of a cluster. `timeout` is the limit for a complete response from one node."""
 
     def __init__(
         self, urls: Sequence[str], verify: bool | str, timeout: float, api_key: str | None,
         api_key_file: str | os.PathLike[str] | None = None,
     ) -> None:
-        self.urls = list(urls)
+        self.urls = list(urls)  # in the order to try them
+        self._configured = tuple(urls)
+        self._order = NodeOrder()
         self.timeout = timeout
         self.next_search = 0.0  # when choose() may ask all nodes for a complete list again
         self.token = AccessToken(api_key, api_key_file)
@@ -271,14 +275,37 @@ class Nodes:
     def fresh(self) -> Nodes:
         """Returns a copy without connections, for use in another event loop."""
         other = copy.copy(self)
-        other.urls, other._idle = list(self.urls), {url: [] for url in self._idle}
+        other._order, other._idle = self._order.copy(), {url: [] for url in self._idle}
         return other
 
-    def failed(self, url: str) -> None:
-        """Moves a node to the end of the list."""
-        if url in self.urls:
-            self.urls.remove(url)
-            self.urls.append(url)
+    def failed(self, url: str, fault: BaseException | None = None) -> None:
+        """Makes a node the last one to try. `fault` is what has ended a lasting connection."""
+        self._order.failed(url, UNANSWERED_S if isinstance(fault, AuroraTimeout) else 0.0)
+        self._sort()
+
+    def worked(self, url: str) -> None:
+        """Makes a node the first one to try."""
+        self._order.worked(url)
+        self._sort()
+
+    def _sort(self) -> None:
+        self.urls = self._order.sorted(self._configured)
+
+    async def _next(self, untried: Sequence[str]) -> str:
+        """Returns the node to try next. Probes all nodes with forgotten failures before it returns
+        one, since each that is still silent would cost a whole timeout. With two nodes, a probe
+        could not change the choice."""
+        if len(self.urls) > 2 and min(untried, key=self.urls.index) in self._order.forgotten:
+            await asyncio.gather(*map(self._probe, self._order.forgotten))
+        return min(untried, key=self.urls.index)
+
+    async def _probe(self, url: str) -> None:
+        try:
+            await _in_time(url, PROBE_S, self.ask("GET", "/health", only=url))
+        except AuroraError as error:
+            if isinstance(error, AuroraTimeout):
+                self._order.forgotten.discard(url)
+                self._sort()
 
     async def first(self, question: Callable[[str], Awaitable[T]]) -> T:
         """Calls question(url) for each node in turn until one succeeds.
@@ -300,11 +327,18 @@ class Nodes:
 
     async def _first(self, question: Callable[[str], Awaitable[T]]) -> T:
         attempts: list[tuple[str, AuroraError]] = []
-        for url in list(self.urls):
+        untried = list(self.urls)
+        while untried:
+            url = await self._next(untried)
+            untried.remove(url)
             try:
-                return await question(url)
+                response = await question(url)
+                self.worked(url)
+                return response
             except AuroraError as error:
                 if not error.may_succeed_elsewhere:
+                    if isinstance(error, AuroraRefused):
+                        self.worked(url)
                     raise
                 attempts.append((redacted(url), error))
             self.failed(url)

@@ -316,7 +316,7 @@ class Watch:
         except AuroraError as error:
             self._drop_stream()
             if error.may_succeed_elsewhere:
-                self._nodes.failed(self.url)
+                self._nodes.failed(self.url, error)
             raise
         if not events:
             self._drop_stream()
