@@ -39,6 +39,8 @@ MEANINGS = {
                              "(consul.md#one-definition-for-each-name), which differ from its own",
     "consul.name_unverified": "only a name connects two containers, which can bypass a login; set "
                               "[`consul-verify-names = on`](consul.md#verified-names)",
+    "consul.router_unguarded": "a container gets no routes, because its router [could bypass a "
+                               "login](consul.md#missing-middlewares-and-services)",
     "config.warning": "an option or environment variable is probably a mistake, but the node can "
                       "still start",
     "control.failed": "the node cannot open a control socket, which commands such as "

@@ -18,7 +18,8 @@ struct container {
     const struct container *definer; /* whose labels apply to it, or NULL if it gets no routes */
     struct container *first_named;   /* of those that it defines, the first that names a router */
     bool is_unhealthy, is_gone, has_shared, names_router;
-    bool is_local; /* it runs on this node's host; only warnings depend on that */
+    bool is_unguarded; /* see overlap.c */
+    bool is_local;     /* it runs on this node's host; only warnings depend on that */
     enum audience audience;
     uint64_t stack;                              /* identifies its host and Compose project */
     uint64_t digest, compared_digest;            /* of its labels, and see clash_log_replaced */

@@ -94,3 +94,19 @@ void clash_log_unverified(const struct routing *routing, struct container *conta
         log_text("peer_id", clash_text(id, sizeof id, container->peer_id)),
         log_text("owner", clash_text(owner_id, sizeof owner_id, owner->peer_id)));
 }
+
+void clash_log_unguarded(struct container *container, const struct label *router,
+                         const struct container *owner)
+{
+    char id[PEER_ID_MAX_BYTES + 1], owner_id[PEER_ID_MAX_BYTES + 1], key[256];
+
+    if (router->name_hash == container->logged_unverified)
+        return;
+    container->logged_unverified = router->name_hash;
+    log_say(LOG_LEVEL_WARNING, "consul.router_unguarded",
+            "a container gets no routes, because its router could bypass the login of one of the "
+            "owner's routers; give the owner's routers a rule instead of the default one",
+            log_text("peer_id", clash_text(id, sizeof id, container->peer_id)),
+            log_text("label", clash_text(key, sizeof key, router->name)),
+            log_text("owner", clash_text(owner_id, sizeof owner_id, owner->peer_id)));
+}

@@ -11,3 +11,5 @@ void clash_log_replaced(const struct routing *, struct container *);
 /* Warns if only a name connects an accepted container to another: it is no replica of its definer,
  * or another host's container redefines its NAME@docker. */
 void clash_log_unverified(const struct routing *, struct container *, bool is_replica);
+/* Warns that the container gets no routes, because its router could replace one of `owner`. */
+void clash_log_unguarded(struct container *, const struct label *, const struct container *owner);

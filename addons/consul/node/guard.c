@@ -27,10 +27,13 @@ static struct guard_router guard_read(const struct labels *labels, const struct 
         else if (labels_field_begins(one, "priority"))
             snprintf(number, sizeof number, "%.*s", (int)one->value.len,
                      (const char *)one->value.data);
+        else if (ascii_equal_nocase(one->field, span_of_text("entrypoints")))
+            router.entry_points = one->value;
         else if (reference_next(one, &(size_t){0}, &to))
             router.has_guard |= to.is_middleware || !reference_may_be_in_catalogue(&to) ||
                                 !labels_define(labels, to.name_hash);
     }
+    router.rule = rule;
     router.given = strtoll(number, NULL, 0);
     router.has_rule = rule.len > 0;
     router.has_guard &= first->is_http || router.has_rule; /* UDP has no rules */
@@ -39,7 +42,7 @@ static struct guard_router guard_read(const struct labels *labels, const struct 
         router.given = -1; /* as in Traefik */
     if (router.given == 0)
         router.given = (int64_t)(router.has_rule ? rule.len : strlen(SHORTEST_DEFAULT_RULE));
-    router.priority = router.given;
+    router.priority = first->raised_to != 0 ? first->raised_to : router.given;
     return router;
 }
 
@@ -66,6 +69,19 @@ static void guard_make_room(struct guard_router *sorted, size_t count)
                 !lower->is_estimate && one->priority < least)
                 one->priority = least;
         }
+}
+
+bool guard_raise(struct labels *labels, const struct guard_router *upper,
+                 const struct guard_router *lower)
+{
+    int64_t least = guard_above(guard_above(lower->priority));
+
+    if (upper->label->is_http != lower->label->is_http || upper->is_estimate ||
+        lower->is_estimate || upper->priority >= least)
+        return false;
+    if (upper->label->raised_to == 0 || upper->label->raised_to < least)
+        labels->all[upper->label - labels->all].raised_to = least;
+    return true;
 }
 
 size_t guard_plan(const struct labels *labels, struct guard_router **out)

@@ -10,10 +10,15 @@
 struct guard_router {
     const struct label *label; /* its first */
     int64_t given, priority;   /* the second is higher if a guard needs the room */
+    struct span rule, entry_points;
     bool has_guard, has_rule;
     bool is_estimate; /* the priority is the length of the default rule, which only Traefik knows */
 };
 
 /* Lists the routers, and returns their number. Free *out with mem_free. */
 size_t guard_plan(const struct labels *, struct guard_router **out);
+/* Makes later plans put the guard of `upper`, a router of these labels, above another container's
+ * router. Returns true if that is a change. */
+bool guard_raise(struct labels *, const struct guard_router *upper,
+                 const struct guard_router *lower);
 int64_t guard_priority(const struct guard_router *);

@@ -6,11 +6,19 @@
 #include "addons/consul/node/stack.h"
 #include "base/mem.h"
 
+static uint64_t outcome_add_guards(uint64_t hash, const struct container *container)
+{
+    for (size_t i = 0; i < container->labels->count; i++)
+        hash = fnv64_add(hash, span_of(&container->labels->all[i].raised_to, sizeof(int64_t)));
+    return fnv64_add(hash, span_of(&container->digest, sizeof container->digest));
+}
+
 /* Hashes everything that decides how the container's labels are written as tags. */
 static uint64_t outcome_of_labels(const struct routing *routing, const struct container *container)
 {
     const struct labels *labels = container->labels;
-    uint64_t hash = FNV64_START;
+    uint64_t hash =
+        routing->verifies_names ? outcome_add_guards(FNV64_START, container) : FNV64_START;
     struct reference reference;
 
     for (size_t i = 0; labels->has_renamed && i < labels->count; i++)
@@ -20,7 +28,7 @@ static uint64_t outcome_of_labels(const struct routing *routing, const struct co
 
         hash = fnv64_add(hash, span_of(&labels->all[i].leaves_stack, sizeof(bool)));
         TABLE_FOREACH(sidecar, &routing->sidecars, labels->all[i].name_hash)
-            hash = fnv64_add(hash, span_of(&stack_definer(sidecar)->digest, sizeof(uint64_t)));
+            hash = outcome_add_guards(hash, stack_definer(sidecar));
     }
     for (size_t i = 0; labels->has_provider && i < labels->count; i++)
         for (size_t at = 0; reference_next(&labels->all[i], &at, &reference);) {

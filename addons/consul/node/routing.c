@@ -6,6 +6,7 @@
 
 #include "addons/consul/node/clash.h"
 #include "addons/consul/node/outcome.h"
+#include "addons/consul/node/overlap.h"
 #include "addons/consul/node/reference.h"
 #include "addons/consul/node/stack.h"
 #include "base/json_scan.h"
@@ -502,8 +503,10 @@ void routing_resolve(struct routing *routing)
             clash_log_unverified(routing, one,
                                  one->definer == one || container_is_replica(one, one->definer));
     }
-    if (routing->verifies_names)
+    if (routing->verifies_names) {
         stack_check_references(routing);
+        overlap_check(routing);
+    }
     outcome_note_changes(routing);
 }
 

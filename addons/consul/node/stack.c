@@ -41,7 +41,14 @@ static void stack_add_names(struct stack_names *names, const struct routing *rou
     }
 }
 
-/* A router or service may name another container's service only within the stack, since it skips
+/* A cookie's name, or a header called "service", only looks like a reference. */
+static bool stack_may_name_service(const struct label *label)
+{
+    return label->kind == LABEL_SHARED ? labels_field_begins(label, "errors.service")
+                                       : !labels_field_begins(label, "loadbalancer.");
+}
+
+/* A label may name another container's service only within the stack, since it skips
  * that container's login. A middleware may be any stack's, unless it has displaced this stack's. */
 static bool stack_is_left_by(const struct stack_names *names, const struct container *container,
                              const struct labels *labels, const struct label *label)
@@ -52,21 +59,21 @@ static bool stack_is_left_by(const struct stack_names *names, const struct conta
         if (!reference_may_be_in_catalogue(&one) || labels_define(labels, one.name_hash) ||
             stack_has(&names->published, container, one.name_hash))
             continue;
-        if (one.is_service ? label->kind != LABEL_SHARED
+        if (one.is_service ? stack_may_name_service(label)
                            : !one.is_docker && stack_has(&names->lost, container, one.name_hash))
             return true;
     }
     return false;
 }
 
-static void stack_add_sidecar(struct routing *routing, uint64_t service, struct container *sidecar)
+void stack_add_sidecar(struct routing *routing, uint64_t name, struct container *sidecar)
 {
     const struct container *known;
 
-    TABLE_FOREACH(known, &routing->sidecars, service)
+    TABLE_FOREACH(known, &routing->sidecars, name)
         if (stack_definer(known)->digest == stack_definer(sidecar)->digest)
             return;
-    table_add(&routing->sidecars, service, sidecar);
+    table_add(&routing->sidecars, name, sidecar);
 }
 
 /* One replica beside the service is enough, so that hosts can be updated in turn. */
@@ -77,11 +84,11 @@ static void stack_link_services(const struct stack_names *names, struct routing 
     struct reference to;
 
     for (struct label *one = labels->all; one < labels->all + labels->count; one++) {
-        if (one->kind == LABEL_SHARED || !reference_next(one, &(size_t){0}, &to) ||
+        if (!stack_may_name_service(one) || !reference_next(one, &(size_t){0}, &to) ||
             !to.is_service || stack_is_left_by(names, container, labels, one))
             continue;
         one->leaves_stack = false;
-        if (one->is_http && reference_may_be_in_catalogue(&to) &&
+        if (one->kind != LABEL_SHARED && reference_may_be_in_catalogue(&to) &&
             !labels_define(labels, to.name_hash))
             stack_add_sidecar(routing, to.name_hash, container);
     }

@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "addons/consul/node/dependency.h"
-#include "addons/consul/node/guard.h"
+#include "addons/consul/node/overlap.h"
 #include "addons/consul/node/stack.h"
 #include "base/ascii.h"
 #include "base/mem.h"
@@ -180,9 +180,9 @@ static void tags_add_priority(struct buffer *tags, struct span router, int64_t p
     tag_add(tags, router, ".priority=", span_of_text(text));
 }
 
-/* A guard needs a service that always exists. For TCP, Traefik has none, but the labels have. */
+/* A guard needs a service that always exists. For TCP, it is the labels' or a new one. */
 static void tags_add_guard_service(struct buffer *tags, const struct labels *labels,
-                                   struct span guard, bool is_http)
+                                   struct span guard, bool is_http, const char *new_name)
 {
     struct span prefix = span_of_text("traefik.tcp.services.");
     char room[SUFFIX_BYTES];
@@ -196,20 +196,26 @@ static void tags_add_guard_service(struct buffer *tags, const struct labels *lab
             buffer_add(&name, one->name.data + prefix.len, one->name.len - prefix.len);
             buffer_add_text(&name, tags_suffix(labels, one->name_hash, room));
         }
+    if (name.len == 0) {
+        buffer_add_text(&name, new_name);
+        tag_add(tags, prefix, new_name, span_of_text("." SERVER_FIELDS "port=1"));
+    }
     tag_add(tags, guard, ".service=", buffer_span(&name));
     buffer_free(&name);
 }
 
 /* The guard keeps the router's TLS options, because Traefik uses the default ones for a host name
  * whose routers disagree. The digest gives different definitions different names. */
-static void tags_add_guard(struct buffer *tags, const struct labels *labels,
+static void tags_add_guard(const struct tag_writer *writer, const struct labels *labels,
                            const struct guard_router *router)
 {
     char suffix[sizeof "-guard" + SUFFIX_BYTES], middleware[sizeof "aurora-deny" + SUFFIX_BYTES];
-    uint64_t digest = labels_digest(labels);
+    uint64_t digest = labels_digest(labels) + (uint64_t)router->priority;
     bool is_http = router->label->is_http;
-    struct buffer key;
+    struct buffer key, *tags = writer->tags;
 
+    if (!is_http && labels != writer->definition) /* its service depends on who carries it */
+        digest = fnv64_add(digest + labels_digest(writer->definition), writer->peer->archetypes[0]);
     snprintf(suffix, sizeof suffix, "-guard-%016" PRIx64, digest);
     snprintf(middleware, sizeof middleware, "aurora-deny-%016" PRIx64,
              digest ^ router->label->name_hash);
@@ -217,7 +223,7 @@ static void tags_add_guard(struct buffer *tags, const struct labels *labels,
     buffer_add_span(&key, router->label->name);
     buffer_add_text(&key, suffix);
     tags_add_priority(tags, buffer_span(&key), guard_priority(router));
-    tags_add_guard_service(tags, labels, buffer_span(&key), is_http);
+    tags_add_guard_service(tags, writer->definition, buffer_span(&key), is_http, middleware);
     tag_add(tags, buffer_span(&key), ".middlewares=", span_of_text(middleware));
     tag_add(tags, span_of_text(is_http ? "traefik.http.middlewares." : "traefik.tcp.middlewares."),
             middleware, span_of_text(".ipallowlist.sourcerange=" NO_CLIENT));
@@ -248,7 +254,25 @@ static bool tags_add_sidecar_guards(const struct tag_writer *writer, const struc
 
         for (size_t i = 0; i < count; i++)
             if (all[i].has_guard && all[i].has_rule && all[i].label->is_http)
-                tags_add_guard(writer->tags, labels, &all[i]);
+                tags_add_guard(writer, labels, &all[i]);
+        mem_free(all);
+    }
+    return writer->tags->len > before;
+}
+
+/* Likewise for the other containers' routers above this one. Each may lead to a login proxy. */
+static bool tags_add_guards_above(const struct tag_writer *writer, const struct guard_router *lower)
+{
+    const struct container *sidecar;
+    size_t before = writer->tags->len;
+
+    TABLE_FOREACH(sidecar, &writer->routing->sidecars, lower->label->name_hash) {
+        struct guard_router *all;
+        size_t count = guard_plan(sidecar->labels, &all);
+
+        for (size_t i = 0; i < count; i++)
+            if (all[i].has_rule && overlap_is_below(lower, &all[i]))
+                tags_add_guard(writer, sidecar->labels, &all[i]);
         mem_free(all);
     }
     return writer->tags->len > before;
@@ -266,6 +290,7 @@ static void tags_add_guards(const struct tag_writer *writer, bool has_sidecar)
             labels_find(writer->definition, &(struct label){.name_hash = one->label->name_hash,
                                                             .field = span_of_text("priority")});
 
+        has_sidecar |= tags_add_guards_above(writer, one);
         if (one->priority != one->given)
             tags_add_priority(writer->tags, one->label->name, one->priority);
         else if (given != NULL)
@@ -273,7 +298,7 @@ static void tags_add_guards(const struct tag_writer *writer, bool has_sidecar)
         else if (one->label->is_implicit && has_sidecar)
             tags_add_priority(writer->tags, one->label->name, 0);
         if (one->has_guard)
-            tags_add_guard(writer->tags, writer->definition, one);
+            tags_add_guard(writer, writer->definition, one);
     }
     mem_free(all);
 }
@@ -294,7 +319,7 @@ static void tags_add_definition(const struct tag_writer *writer)
             continue; /* see tags_add_guards */
         if (label->kind == LABEL_SERVICE) {
             tags_add_service(writer, label, first == label);
-            if (first == label && !label->is_renamed)
+            if (first == label && label->is_http && !label->is_renamed)
                 has_sidecar |= tags_add_sidecar_guards(writer, label);
         } else if (label->kind == LABEL_SHARED && first == label) {
             tags_add_shared(writer, routing_of_name(writer->routing, label), label->name_hash);

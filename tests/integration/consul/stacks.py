@@ -160,9 +160,7 @@ def random_labels(chance: random.Random) -> Labels:
         drawn[f"routers.{name}.entrypoints"] = pick(["", "", "", "inner", "outer,inner"])
         drawn[f"routers.{name}.middlewares"] = pick(references)
         drawn[f"routers.{name}.service"] = pick([""] * 9 + ["web", "shop-web", "web-shop"])
-        # Only Traefik knows the default rule's length, so the reference asks for a priority.
-        is_optional = drawn[f"routers.{name}.rule"] or len(names) == 1
-        drawn[f"routers.{name}.priority"] = pick(["1", "2", *[""] * (4 if is_optional else 0)])
+        drawn[f"routers.{name}.priority"] = pick(["1", "2", "12", *[""] * 5])
     return {f"traefik.http.{key}": value for key, value in drawn.items() if value}
 
 

@@ -164,6 +164,64 @@ def test_sidecar_in_maintenance_keeps_its_path_closed(guided: Node) -> None:
     assert predict(guided)["outer", "tenant-1.example.com", "/"] == {("127.0.1.1", "")}
 
 
+def routers(**all_fields: Labels) -> Labels:
+    return {f"traefik.http.routers.{name}.{key}": value
+            for name, fields in all_fields.items() for key, value in fields.items()}  # fmt: skip
+
+
+def test_error_pages_come_from_the_same_stack(guided: Node) -> None:
+    compose(guided, "p-web", 1, {BLOG: "Host(`b`)"})
+    for name, expected in ("p-front", "p-web"), ("q-front", "p-web-not-in-this-stack"):
+        key = f"traefik.http.middlewares.{name}.errors.service"
+        texts = {f"traefik.http.middlewares.{name}2.headers.customrequestheaders.service": "x",
+                 f"traefik.http.services.{name}.loadbalancer.sticky.cookie.name": "x"}  # fmt: skip
+        compose(guided, name, 2, {key: "p-web", **texts})
+        assert labels_of(guided, name)[name].items() >= {key: expected, **texts}.items()
+
+
+def test_no_router_gets_between_a_default_rule_and_its_guard(guided: Node) -> None:
+    for public, is_refused in [
+        ({"rule": "Host(`a`) && (Path(`/x`) || Path(`/y`))"}, False),
+        ({"entrypoints": "inner", "middlewares": "redirect@file"}, False),
+        ({"entrypoints": "inner", "rule": "Path(`/`)"}, False),
+        ({"priority": "7"}, False), ({"priority": "1000"}, False),
+        ({"priority": "8"}, True), ({"rule": "Path(`/`)"}, True),
+        ({"rule": "Host(`a`) || Path(`/`)"}, True), ({"rule": "!Host(`a`)"}, True),
+    ]:  # fmt: skip
+        closed = {"middlewares": "gone@file", "entrypoints": "outer"}
+        compose(guided, "p-web", 1, routers(closed=closed, public=public))
+        assert (labels_of(guided, "p-web")["p-web"] == DISABLED) == is_refused, public
+    assert guided.stop() == 0 and len(guided.said("consul.router_unguarded")) == 1
+
+
+def test_no_router_of_a_neighbour_ties_with_a_guard(guided: Node) -> None:
+    for fields, result in [({"middlewares": "gone@file", "service": "p-web"}, FORBIDDEN),
+                           ({}, ("127.0.1.2", ""))]:  # fmt: skip
+        closed = {"rule": "Path(`/admin`)", "priority": "3", **fields}
+        compose(guided, "p-login", 2, routers(closed=closed))
+        for priority in "1", "2":
+            compose(guided, "p-web", 1, routers(web={"rule": "Host(`a`)", "priority": priority}))
+            results = predict(guided)
+            assert (results[HOME], results[PRIVATE]) == ({("127.0.1.1", "")}, {result})
+    report(guided, "p-login", maintenance=True)
+    assert predict(guided)[PRIVATE] == {FORBIDDEN}
+
+
+def test_proxy_in_maintenance_keeps_its_path_closed(guided: Node) -> None:
+    compose(guided, "p-web", 1, {BLOG: "Host(`a`)"})
+    compose(guided, "p-login", 2, {RULE: "Host(`a`) && Path(`/admin`)"})
+    assert predict(guided)[PRIVATE] == {("127.0.1.2", "")}
+    report(guided, "p-login", maintenance=True)
+    assert (predict(guided)[HOME], predict(guided)[PRIVATE]) == ({("127.0.1.1", "")}, {FORBIDDEN})
+
+
+def test_no_router_waits_below_a_sidecar_with_the_default_rule(guided: Node) -> None:
+    compose(guided, "p-web", 1, {BLOG: "Path(`/`)"})
+    compose(guided, "p-login", 2, {CHAIN: "auth@docker", SERVICE: "p-web"})
+    report(guided, "p-login", maintenance=True)
+    assert not predict(guided)["outer", "tenant-1.example.com", "/"]
+
+
 def test_service_of_another_project_or_host_is_out_of_reach(cluster: Cluster, guided: Node) -> None:
     other = cluster.add("other", [*guide_options(), "--seed", guided.gossip]).wait_converged()
     compose(guided, "p-web", 1, {BLOG: "Host(`b`)", PORT: "1"})

@@ -136,6 +136,25 @@ def test_guard_closes_tcp_connections(traefik: pathlib.Path, town: Town) -> None
         wait_until(lambda: send(("inner", "a", "/")), 60, "the other entry point is routed")
 
 
+@pytest.mark.parametrize("protocol", ["tcp", "http"])
+def test_tcp_sidecar_in_maintenance_stays_closed(
+    traefik: pathlib.Path, town: Town, protocol: str
+) -> None:
+    rule = "HostSNI(`*`)" if protocol == "tcp" else "Host(`a`)"
+    for host, labels in enumerate([
+        {f"traefik.{protocol}.routers.all.rule": rule},
+        {"traefik.tcp.routers.admin.rule": "ClientIP(`127.0.0.0/8`)",
+         "traefik.tcp.routers.admin.entrypoints": "inner"}], 1):  # fmt: skip
+        add(town.node, f"p{host}", f"p{host}", address=f"127.0.1.{host}", port=8080,
+            metadata={"compose_project": "p", "labels": {**ENABLED, **labels}})  # fmt: skip
+    start_traefik(town, traefik)
+    wait_until(lambda: send(("inner", "a", "/")) == {("127.0.1.2", "")}, 60, "the sidecar serves")
+    report(town.node, "p2", maintenance=True)
+    with pytest.raises(ConnectionResetError):
+        wait_until(lambda: send(("inner", "a", "/")) == {("127.0.1.1", "")}, 60, "it has gone")
+    assert send(("outer", "a", "/")) == {("127.0.1.1", "")}
+
+
 def test_default_rule_reads_the_compose_service_and_skips_disabled_instances(
     traefik: pathlib.Path, town: Town
 ) -> None:
