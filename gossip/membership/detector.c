@@ -65,7 +65,7 @@ static const struct {
     [ON_TIMEOUT_WITHOUT_QUORUM] = {IS_SUSPECT, MEMBER_UNREACHABLE},
     [ON_REPORT_TO_REFUTE] = {IS_ALIVE | IS_SUSPECT, MEMBER_SUSPECT},
     [ON_REPORT_PROVEN] = {IS_ALIVE | IS_SUSPECT | IS_UNREACHABLE, MEMBER_DEAD},
-    [ON_REPORT_UNPROVEN] = {IS_ALIVE, MEMBER_UNREACHABLE},
+    [ON_REPORT_UNPROVEN] = {IS_ALIVE | IS_SUSPECT, MEMBER_UNREACHABLE},
     [ON_LEAVE] = {IS_ALIVE | IS_SUSPECT | IS_UNREACHABLE | IS_DEAD, MEMBER_LEFT},
 };
 
@@ -521,6 +521,17 @@ void detector_on_unproven_death(struct gossip *g, struct member *subject, int64_
     detector_transition(g, subject, ON_REPORT_UNPROVEN, died_ms);
 }
 
+/* A joining node believes that a member is gone until that member responds, unless it has already
+ * heard from it. Finding out for itself would send traffic to lost peers for many seconds. */
+void detector_on_gone_report(struct gossip *g, struct member *subject, int64_t since_ms)
+{
+    if (!member_is_live(g, subject) || (subject->link != NULL && subject->link->heard_ms != 0))
+        return;
+    detector_on_unproven_death(g, subject, since_ms);
+    if (g->members->counts[MEMBER_UNREACHABLE] <= UNPROVEN_PROBES_MAX)
+        probes_soon(g, subject, 0);
+}
+
 /* A report is proven if its accusers and those that we know of are a quorum together; the reporter
  * may have known fewer members. If we have found the member UNREACHABLE ourselves, one accuser is
  * enough: it may have died in a cluster of two or three, and our larger quorum may never be
@@ -542,11 +553,8 @@ void detector_on_death_report(struct gossip *g, struct member *subject, struct s
     size_t quorum = is_unreachable && !is_unchecked ? 1 : detector_terms(g).quorum;
     size_t others = accusers_in(g, s, evidence);
     if (evidence->count == 0 || evidence->count + others < quorum) {
-        if (subject->state != MEMBER_ALIVE || !is_new_to_us)
-            return;
-        detector_on_unproven_death(g, subject, died_ms);
-        if (g->members->counts[MEMBER_UNREACHABLE] <= UNPROVEN_PROBES_MAX)
-            probes_soon(g, subject, 0);
+        if (subject->state == MEMBER_ALIVE && is_new_to_us)
+            detector_on_gone_report(g, subject, died_ms);
     } else if (is_new_to_us || is_unreachable) {
         evidence_keep(g, subject, evidence);
         detector_transition(g, subject, ON_REPORT_PROVEN, died_ms);

@@ -71,6 +71,8 @@ void detector_suspect(struct gossip *, struct member *subject, const struct accu
 void detector_on_suspicion_timer(struct gossip *, struct suspicion *);
 /* Makes a member that we have only just learned of UNREACHABLE. */
 void detector_on_unproven_death(struct gossip *, struct member *subject, int64_t died_ms);
+/* Handles a report to a joining node, without proof, that a member is gone. */
+void detector_on_gone_report(struct gossip *, struct member *subject, int64_t since_ms);
 /* Handles another node's report of a death. `evidence` holds its verified accusations. */
 void detector_on_death_report(struct gossip *, struct member *subject, struct suspicion *evidence,
                               int64_t died_ms);

@@ -16,6 +16,7 @@
 
 #include "gossip/core/core.h"
 #include "gossip/membership/compare.h"
+#include "gossip/membership/detector.h"
 #include "gossip/membership/link.h"
 #include "gossip/membership/members.h"
 #include "gossip/membership/outbox.h"
@@ -303,6 +304,9 @@ static bool take_entry(struct gossip *g, struct member *from, const struct entry
                                                         : logs_make(g, entry->home, entry->epoch);
     if (log == NULL) /* the log has expired, or its home node or epoch is unknown */
         return home != NULL && entry->epoch <= home->life->epoch;
+    /* Member lists show an UNREACHABLE member as alive, so only this list tells us of it. */
+    if (is_first && !log_is_ended(log) && entry->gone_ms > 0 && entry->gone_ms <= INT64_MAX / 2)
+        detector_on_gone_report(g, log->member, (int64_t)g->now.mono_ms - (int64_t)entry->gone_ms);
     if (is_first || log_is_ended(log) || (log->applied == 0 && log->member->is_dismissed))
         home_state_age_told(g, log, entry->gone_ms);
     if (head_differs(entry->facts, log_summary_of(log)))

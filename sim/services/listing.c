@@ -26,33 +26,6 @@ static struct addr listed_address(const struct peer_description *peer)
     return addr;
 }
 
-void listing_set(struct service *service, size_t node, struct blob *blob)
-{
-    struct world *world = service->services->world;
-    struct listing *listing = &service->listings[node];
-    struct record record;
-    struct health health;
-
-    blob_release(listing->record);
-    listing->record = blob == NULL ? NULL : blob_retain(blob);
-    if (blob == NULL)
-        return;
-    statement_record_of(blob, &record);
-    (void)health_read(&record, &health);
-    listing->home = record.home;
-    listing->epoch = record.epoch;
-    listing->address = listed_address(&record.peer);
-    listing->result = health.sight;
-    listing->is_paused = health_is_paused(&health);
-    listing->attended_grade = grade_of(&record, NULL);
-    if (world->trace.file != NULL)
-        trace_say(&world->trace, world->now_us, node,
-                  "service %s is listed at %.*s:%u home=n%zu result=%u check=%u", service->id,
-                  (int)record.peer.address.len, (const char *)record.peer.address.data,
-                  record.peer.port, world_node_of_tag(world, record.home), health.sight,
-                  health.check);
-}
-
 static struct known_home *known_home_of(struct services *services, size_t node, uint64_t tag,
                                         uint64_t epoch)
 {
@@ -67,11 +40,41 @@ static struct known_home *known_home_of(struct services *services, size_t node, 
     return &services->homes[*number - 1];
 }
 
+void listing_set(struct service *service, size_t node, struct blob *blob)
+{
+    struct world *world = service->services->world;
+    struct listing *listing = &service->listings[node];
+    struct record record;
+    struct health health;
+
+    blob_release(listing->record);
+    listing->record = blob == NULL ? NULL : blob_retain(blob);
+    if (blob == NULL)
+        return;
+    statement_record_of(blob, &record);
+    (void)health_read(&record, &health);
+    known_home_of(service->services, node, record.home, record.epoch)->has_had_peers = true;
+    listing->home = record.home;
+    listing->epoch = record.epoch;
+    listing->address = listed_address(&record.peer);
+    listing->result = health.sight;
+    listing->is_paused = health_is_paused(&health);
+    listing->attended_grade = grade_of(&record, NULL);
+    if (world->trace.file != NULL)
+        trace_say(&world->trace, world->now_us, node,
+                  "service %s is listed at %.*s:%u home=n%zu result=%u check=%u", service->id,
+                  (int)record.peer.address.len, (const char *)record.peer.address.data,
+                  record.peer.port, world_node_of_tag(world, record.home), health.sight,
+                  health.check);
+}
+
 void listing_on_home(struct services *services, size_t node, const struct gossip_event *event)
 {
     struct known_home *home = known_home_of(services, node, event->home.tag, event->home.epoch);
 
-    if (!home->is_gone)
+    if (!home->has_had_peers) /* as in view_on_home */
+        home->noticed_ms = event->home.since_ms;
+    else if (!home->is_gone)
         home->noticed_ms = (int64_t)event->mono_ms;
     home->is_gone = event->home.presence == HOME_GONE;
     home->since_ms = event->home.since_ms;

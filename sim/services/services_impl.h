@@ -96,7 +96,7 @@ struct service_host {
 
 /* What a node knows about one epoch of a home node. */
 struct known_home {
-    bool is_gone;
+    bool is_gone, has_had_peers;
     int64_t since_ms, noticed_ms;
 };
 

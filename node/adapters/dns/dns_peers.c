@@ -12,15 +12,6 @@
 #include "node/cluster/view/view_names.h"
 #include "node/system/net.h"
 
-/* Returns the canonical name of the peer's zone, which is the zone of the node where it is
- * registered. */
-static struct span peer_zone(const struct view *view, const struct view_peer *peer)
-{
-    const struct view_member *home = view_home_of(view, peer)->member;
-
-    return home != NULL ? home->dns_zone : span_of(NULL, 0);
-}
-
 bool dns_zone_is_known(const struct view *view, struct span zone)
 {
     if (zone.len == 0) /* an overlong zone name maps to an empty one (dns_name_map) */
@@ -172,7 +163,7 @@ static unsigned peer_score(const struct view_peer *peer)
 static enum dns_class class_of(const struct dns_peers *peers, const struct view_peer *peer,
                                enum choice_grade grade, const struct dns_name *name)
 {
-    struct span zone = peer_zone(peers->view, peer);
+    struct span zone = view_peer_zone(peers->view, peer);
     bool is_near = span_equal(zone, peers->own_zone);
 
     if (peer->is_unlisted || (name->zone.len > 0 && !span_equal(zone, name->canonical_zone)))

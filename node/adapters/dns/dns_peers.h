@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* dns_peers.h - selects and orders the peers for a DNS answer
  *
- * Health decides which peers are listed (choice.h). Those whose home node is in this node's zone
+ * Health decides which peers are listed (choice.h). Those that are in this node's zone
  * come first. Peers of the same class are shuffled for each answer, because many clients always use
  * the first one.
  *
@@ -91,5 +91,5 @@ const struct addr *dns_pick_address(struct dns_pick *);
 uint16_t dns_pick_weight(struct dns_list *, const struct dns_pick *);
 /* Returns the peer's host name in DNS wire format, or an empty span if it is invalid. */
 struct span dns_pick_host(const struct dns_pick *, uint8_t room[DNS_NAME_MAX_BYTES]);
-/* Returns true if there is a live node in this zone. */
+/* Returns true if a member, even one that is down, is in this zone. */
 bool dns_zone_is_known(const struct view *, struct span zone);

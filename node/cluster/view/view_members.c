@@ -112,7 +112,11 @@ void view_on_home(struct view *view, const struct gossip_event *event)
     struct view_home *home = view_home_open(view, event->home.tag, event->home.epoch);
     bool was_gone = home->presence == HOME_GONE;
 
-    if (!was_gone)
+    /* The wait for a takeover keeps listed peers in use. It must not start again at a new node,
+     * which learns that a home is gone before it gets the peers. */
+    if (home->peer_count == 0)
+        home->noticed_ms = event->home.since_ms;
+    else if (!was_gone)
         home->noticed_ms = (int64_t)event->mono_ms;
     if (home->peer_count > 0)
         view_home_toggle_absence(view, home);

@@ -36,6 +36,7 @@ void view_names_free(struct view *view)
         view_names_change_member(view, view->members[i], -1);
     table_free(&view->names->nodes);
     table_free(&view->names->node_suffixes);
+    table_free(&view->names->origins);
     table_free(&view->names->zones);
     table_free(&view->names->zone_suffixes);
     mem_free(view->names);
@@ -96,10 +97,24 @@ void view_names_remove_peer(struct view *view, struct span peer_id)
         spellings_remove(&view->names->peers, peer_id);
 }
 
+static uint64_t origin_hash(const struct view *view, uint32_t origin)
+{
+    return view_hash(view, span_of(&origin, sizeof origin));
+}
+
 void view_names_change_member(struct view *view, struct view_member *member, int change)
 {
-    if (view->names == NULL || member == NULL || member->state >= MEMBER_DEAD ||
-        member->statement == NULL)
+    if (view->names == NULL || member == NULL || member->statement == NULL)
+        return;
+    uint64_t origin = origin_hash(view, placement_origin(member->tag));
+    if (change > 0)
+        table_add(&view->names->origins, origin, member);
+    else
+        table_remove(&view->names->origins, origin, member);
+    name_counts_change(&view->names->zones, view->hash_key, member->dns_zone, change);
+    name_counts_change_suffixes(&view->names->zone_suffixes, view->hash_key, member->dns_zone,
+                                change);
+    if (member->state >= MEMBER_DEAD)
         return;
     if (change > 0)
         table_add(&view->names->nodes, view_hash(view, member->dns_name), member);
@@ -107,9 +122,24 @@ void view_names_change_member(struct view *view, struct view_member *member, int
         table_remove(&view->names->nodes, view_hash(view, member->dns_name), member);
     name_counts_change_suffixes(&view->names->node_suffixes, view->hash_key, member->dns_name,
                                 change);
-    name_counts_change(&view->names->zones, view->hash_key, member->dns_zone, change);
-    name_counts_change_suffixes(&view->names->zone_suffixes, view->hash_key, member->dns_zone,
-                                change);
+}
+
+/* A peer has the zone of the node in its placement while that node is known, and otherwise that of
+ * its home node. So it keeps its zone when another node takes over its check or its lease. */
+struct span view_peer_zone(const struct view *view, const struct view_peer *peer)
+{
+    const struct view_member *member = view_home_of(view, peer)->member, *original = NULL;
+    struct record record;
+
+    if (member != NULL && view->names->zones.count == 1)
+        return member->dns_zone; /* the usual case needs no decoding */
+    statement_record_of(peer->record, &record);
+    uint32_t origin = record.peer.placement.origin;
+    if (origin != 0 && origin != placement_origin(record.home))
+        original = table_next(&view->names->origins, origin_hash(view, origin), &(size_t){0});
+    if (original != NULL)
+        return original->dns_zone;
+    return member != NULL ? member->dns_zone : span_of(NULL, 0);
 }
 
 /* Returns the first name in the index `all` with this canonical form, or NULL. `all` may be

@@ -12,8 +12,11 @@
 struct view_names {
     struct spellings archetypes, peers;
     /* These tables cover the members that are neither dead nor have left. */
-    struct table nodes; /* struct view_member, indexed by the hash of its dns_name */
-    struct table node_suffixes, zones, zone_suffixes; /* see name_counts.h */
+    struct table nodes;         /* struct view_member, indexed by the hash of its dns_name */
+    struct table node_suffixes; /* see name_counts.h */
+    /* These cover all members, because a peer keeps its zone while its node is down. */
+    struct table origins; /* struct view_member, indexed by the hash of its placement_origin */
+    struct table zones, zone_suffixes; /* see name_counts.h */
 };
 
 /* Creates the index. Call this before adding peers to the view. view_free frees the index. */
@@ -31,6 +34,8 @@ void view_names_remove_peer(struct view *, struct span peer_id);
 /* Adds a member (`change` is 1), or removes it (-1). */
 void view_names_change_member(struct view *, struct view_member *, int change);
 
+/* Returns the canonical name of the peer's zone, which may be empty. */
+struct span view_peer_zone(const struct view *, const struct view_peer *);
 /* Writes up to `most` archetypes with this canonical name to `out`, and returns how many exist.
  * They are all in the same part (VIEW_PARTS), so one view_stamp is enough to tell whether a cached
  * answer about them is still valid. */

@@ -214,6 +214,12 @@ Test(dns_answer, name_exists_until_the_last_one_below_it_is_gone)
     TOLD("9.peer.aurora.", A, "");
 }
 
+static void other_becomes(enum member_state state)
+{
+    stage_event(stage, (struct gossip_event){.kind = GOSSIP_EVENT_MEMBER,
+                                             .member = {.tag = STAGE_OTHER, .state = state}});
+}
+
 Test(dns_answer, nodes_and_zones_follow_renames_and_deaths)
 {
     static const char *const names[] = {"x.example.node.aurora.", "example.node.aurora.",
@@ -224,8 +230,11 @@ Test(dns_answer, nodes_and_zones_follow_renames_and_deaths)
     TOLD("here.zone.aurora.", A, "");
     for (size_t i = 0; i < 4; i++)
         TOLD(names[i], AAAA, "");
-    stage_event(stage, (struct gossip_event){.kind = GOSSIP_EVENT_MEMBER,
-                                             .member = {.tag = STAGE_OTHER, .state = MEMBER_DEAD}});
+    other_becomes(MEMBER_DEAD);
+    /* The zone may still have peers, and NXDOMAIN would deny their names too. */
+    for (size_t i = 0; i < 4; i++)
+        TOLD(names[i], AAAA, i < 2 ? "NXDOMAIN" : "");
+    other_becomes(MEMBER_FORGOTTEN);
     for (size_t i = 0; i < 4; i++)
         TOLD(names[i], AAAA, "NXDOMAIN");
 }
@@ -305,6 +314,60 @@ Test(dns_answer, knows_the_zone_of_a_node_that_was_forgotten_and_returns)
         TOLD("printer.there.zone.aurora.", A, "NXDOMAIN");
         TOLD("printer.aurora.", A, "192.0.2.7");
     }
+}
+
+/* Adds the checked peer "far", which was registered at the other node. */
+static void far_peer_add(uint64_t home)
+{
+    uint8_t room[OBSERVED_MAX_BYTES];
+    struct health health = {.at = {.family = ADDR_IPV4, .ip = {192, 0, 2, 7}, .port = 9000},
+                            .sight = SEEN_OPEN,
+                            .by = home};
+    struct gossip_registration registration = {
+        .peer = {.peer_id = span_of_text("far"),
+                 .address = span_of_text("192.0.2.7"),
+                 .port = 9000,
+                 .archetypes = {span_of_text("printer")},
+                 .archetype_count = 1,
+                 .ttl_s = 60,
+                 .placement.origin = placement_origin(STAGE_OTHER)},
+        .seen = health_write(&health, room),
+    };
+
+    stage_peer_as(stage, home, &registration);
+}
+
+Test(dns_answer, peer_keeps_its_zone_until_its_original_node_is_forgotten)
+{
+    has_member(STAGE_OTHER, "n2", "there");
+    far_peer_add(STAGE_OWN);
+    stage_peer(stage, STAGE_OWN, "near", "printer", "");
+    for (enum member_state state = MEMBER_ALIVE; state < MEMBER_FORGOTTEN; state++) {
+        other_becomes(state);
+        stage_wait(stage, DNS_LIST_MS);
+        TOLD("printer.there.zone.aurora.", SRV, "1 1 9000 far.peer.aurora.");
+        TOLD("printer.here.zone.aurora.", SRV, "0 1 8080 near.peer.aurora.");
+        TOLD("printer.nearest.aurora.", SRV, "0 1 8080 near.peer.aurora.");
+    }
+    other_becomes(MEMBER_FORGOTTEN);
+    has_member(STAGE_OTHER + 1, "n3", "there");
+    stage_peer_gone(stage, "near", PEER_DOWN_DEREGISTERED);
+    TOLD("printer.there.zone.aurora.", SRV, "NXDOMAIN");
+    TOLD("printer.here.zone.aurora.", SRV, "0 1 9000 far.peer.aurora.");
+}
+
+Test(dns_answer, new_node_awaits_no_takeover_from_a_home_that_is_long_gone)
+{
+    /* Grades use the real clock. A wait that began with this event would outlast the test. */
+    struct gossip_event gone = {.kind = GOSSIP_EVENT_HOME,
+                                .mono_ms = INT64_MAX / 2,
+                                .home = {STAGE_OTHER, STAGE_EPOCH, HOME_GONE, .since_ms = -60000}};
+
+    stage->api.view.expects_takeover = true;
+    view_apply(&stage->api.view, &gone);
+    far_peer_add(STAGE_OTHER);
+    stage_peer(stage, STAGE_OWN, "near", "printer", "");
+    TOLD("printer.aurora.", SRV, "0 1 8080 near.peer.aurora.");
 }
 
 static void is_known_by(const char *peer_id, const struct health *health)
