@@ -3,7 +3,7 @@
 #include "base/duration.h"
 #include "base/mem.h"
 #include "node/http/http_query.h"
-#include "node/observability/problems.h"
+#include "node/observability/node_problems.h"
 #include "node/observability/routes.h"
 #include "node/registry/api/api_answer.h"
 
@@ -60,20 +60,20 @@ static void problem_put(const struct api *api, const struct problem *problem,
 
     writer_object_open(json);
     writer_put_string(json, "severity", problem_severity_name(problem));
-    writer_put_string(json, "kind", problem->member != NULL ? "node" : "service");
+    writer_put_string(json, "kind", problem->node != NULL ? "node" : "service");
     writer_put_text(json, "name", problem->name);
     writer_put_string(json, "status", problem_status_name(problem));
-    writer_put_string(json, "summary", problem_summary(&api->view, problem, text));
-    if (problem->member != NULL) {
+    if (problem->node != NULL) {
+        writer_put_string(json, "summary", problem->node->summary);
         writer_put_text(json, "machine", problem->name);
-        writer_put_string(json, "cause",
-                          problem->member->state == MEMBER_LEFT ? "it was shut down"
-                                                                : "it stopped responding");
+        writer_put_string(json, "cause", problem->node->cause);
+        writer_put_string(json, "next_step", problem->node->next_step);
     } else {
+        writer_put_string(json, "summary", problem_summary(&api->view, problem, text));
         writer_put_string(json, "machine", cause->machine[0] != '\0' ? cause->machine : NULL);
         writer_put_string(json, "cause", cause->text[0] != '\0' ? cause->text : NULL);
+        writer_put_string(json, "next_step", problem_next_step(problem, text));
     }
-    writer_put_string(json, "next_step", problem_next_step(&api->view, problem, text));
     writer_put_string(json, "since",
                       time_text_iso(view_wall_ms(&api->view, since_ms) * 1000, text));
     writer_put_number(json, "duration_s", seconds_since(api, since_ms));

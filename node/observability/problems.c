@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/shell.h"
 #include "node/cluster/known_services.h"
+#include "node/observability/node_problems.h"
 #include "node/observability/ready.h"
 #include "node/registry/lists/service_rows.h"
 #include "node/system/log.h"
@@ -54,6 +55,7 @@ struct problem_tracker {
     int64_t complete_ms; /* when an update last saw all problems */
     uint64_t log_minute_end_ms;
     unsigned log_count;
+    struct node_problems nodes;
 };
 
 /* The rule for a service. One whose peers are all in maintenance is neither down nor absent,
@@ -90,8 +92,8 @@ const char *problem_severity_name(const struct problem *problem)
 
 const char *problem_status_name(const struct problem *problem)
 {
-    return problem->member != NULL ? member_state_name(problem->member->state)
-                                   : service_health_status_name(problem->row.status);
+    return problem->node != NULL ? problem->node->status
+                                 : service_health_status_name(problem->row.status);
 }
 
 static size_t problem_lost_count(const struct problem *problem)
@@ -106,8 +108,6 @@ char *problem_summary(const struct view *view, const struct problem *problem,
     size_t len = (size_t)snprintf(out, PROBLEM_TEXT_BYTES, "%s", problem_status_name(problem));
     char separator = ':';
 
-    if (problem->member != NULL)
-        return out;
     size_t counts[] = {problem->row.counts[PEERS_FAILING], problem_lost_count(problem),
                        service_rows_missing(view, problem->name, problem->expected)};
     /* Count each instance once: one that is failing or lost is also missing. */
@@ -121,21 +121,13 @@ char *problem_summary(const struct view *view, const struct problem *problem,
     return out;
 }
 
-char *problem_next_step(const struct view *view, const struct problem *problem,
-                        char out[PROBLEM_TEXT_BYTES])
+char *problem_next_step(const struct problem *problem, char out[PROBLEM_TEXT_BYTES])
 {
-    char word[SHELL_QUOTED_SIZE(PEER_ARCHETYPE_MAX_BYTES)], tag[NUMBER_HEX_SIZE];
+    char word[SHELL_QUOTED_SIZE(PEER_ARCHETYPE_MAX_BYTES)];
     struct span name = problem->name;
     const char *step = "aurora why --service ", *prefix = shell_operand_prefix(name), *end = "";
 
-    _Static_assert(NODE_NAME_MAX_BYTES <= PEER_ARCHETYPE_MAX_BYTES, "`word` holds either name");
-    if (problem->member != NULL) {
-        step = "start it, or run: sudo aurora forget ";
-        if (view_member_named(view, name) != problem->member) {
-            step = "another node has its name; run: sudo aurora forget ";
-            name = span_of_text(number_to_hex(problem->member->tag, tag));
-        }
-    } else if (problem->row.status == SERVICE_ABSENT) {
+    if (problem->row.status == SERVICE_ABSENT) {
         step = "start it, or run: sudo aurora services --retire ";
         prefix = "";
     } else if (problem->row.status == SERVICE_UP && problem->row.counts[PEERS_MAINTENANCE] == 0) {
@@ -174,6 +166,7 @@ void problems_free(struct api *api)
     for (size_t i = 0; i < all->capacity; i++)
         mem_free(all->slots[i].item);
     table_free(all);
+    node_problems_free(&api->problem_tracker->nodes);
     mem_free(api->problem_tracker);
 }
 
@@ -358,7 +351,7 @@ static void tracked_log(struct api *api, struct tracked_problem *tracked)
             log_text("severity", problem_severity_name(problem)),
             log_text("summary", problem_summary(&api->view, problem, summary)),
             log_text("machine", tracked->cause.machine), log_text("cause", tracked->cause.text),
-            log_text("next_step", problem_next_step(&api->view, problem, step)));
+            log_text("next_step", problem_next_step(problem, step)));
 }
 
 /* A problem is logged once, and once more if a logged warning becomes critical. */
@@ -367,7 +360,10 @@ void problems_on_status(struct api *api)
     struct problem_tracker *tracker = api->problem_tracker;
     struct tracked_problem *tracked;
 
-    if (api->http.thread != HTTP_FIRST_THREAD || !tracker_update(api))
+    if (api->http.thread != HTTP_FIRST_THREAD)
+        return;
+    node_problems_update(api, &tracker->nodes);
+    if (!tracker_update(api))
         return;
     tracker_explain(api);
     if (api->http.now_ms >= tracker->log_minute_end_ms || tracker->log_count == 0) {
@@ -397,12 +393,14 @@ static int problem_compare(const void *one, const void *other)
 
 struct problem_list problems_list(struct api *api)
 {
-    const struct problem_tracker *tracker = api->problem_tracker;
-    const struct view *view = &api->view;
+    struct problem_tracker *tracker = api->problem_tracker;
+    struct node_problems *nodes = &tracker->nodes;
     const struct tracked_problem *tracked;
     bool has_services = tracker_update(api);
+
+    node_problems_update(api, nodes);
     struct problem_list list = {
-        .items = mem_alloc((tracker->by_name.count + view->member_count + 1) * sizeof *list.items),
+        .items = mem_alloc((tracker->by_name.count + nodes->count + 1) * sizeof *list.items),
         .is_truncated = tracker->is_truncated};
 
     if (has_services) {
@@ -411,16 +409,12 @@ struct problem_list problems_list(struct api *api)
             if (tracked->problem.severity != SEVERITY_NONE)
                 list.items[list.count++] = tracked->problem;
     }
-    for (size_t i = 0; i < view->member_count; i++) {
-        const struct view_member *member = view->members[i];
-
-        if (member->state >= MEMBER_DEAD && !member->is_self)
-            list.items[list.count++] =
-                (struct problem){.severity = SEVERITY_WARNING,
-                                 .name = member->alive.name,
-                                 .since_ms[SEVERITY_WARNING] = member->since_ms,
-                                 .member = member};
-    }
+    for (size_t i = 0; i < nodes->count; i++)
+        list.items[list.count++] =
+            (struct problem){.severity = SEVERITY_WARNING,
+                             .name = nodes->items[i].member->alive.name,
+                             .since_ms[SEVERITY_WARNING] = nodes->items[i].since_ms,
+                             .node = &nodes->items[i]};
     qsort(list.items, list.count, sizeof *list.items, problem_compare);
     return list;
 }

@@ -14,7 +14,7 @@ struct problem {
     struct span name;
     /* Since when the problem has had at least each severity up to its own (monotonic clock). */
     int64_t since_ms[SEVERITIES];
-    const struct view_member *member; /* NULL for a service, which has the fields below */
+    const struct node_problem *node; /* NULL for a service, which has the fields below */
     struct service_row row;
     uint32_t expected;
     const struct problem_cause *cause;
@@ -39,6 +39,6 @@ const char *problems_why_incomplete(const struct api *);
 #define PROBLEM_TEXT_BYTES 512
 const char *problem_severity_name(const struct problem *);
 const char *problem_status_name(const struct problem *);
-/* These return `out`. A summary reads "down: 2 failing, 1 lost". */
+/* These describe a service, and return `out`. A summary reads "down: 2 failing, 1 lost". */
 char *problem_summary(const struct view *, const struct problem *, char out[PROBLEM_TEXT_BYTES]);
-char *problem_next_step(const struct view *, const struct problem *, char out[PROBLEM_TEXT_BYTES]);
+char *problem_next_step(const struct problem *, char out[PROBLEM_TEXT_BYTES]);
