@@ -1242,7 +1242,7 @@ paths:
       tags: [v1]
       summary: Get one service, with its losses
       parameters:
-        - {name: details, in: query, schema: {type: boolean, default: false}, description: Add `machines` and `departures`}
+        - {name: details, in: query, schema: {type: boolean, default: false}, description: "Add `machines`, `departures` and `losses_total`"}
       x-right: read
       responses:
         "200":
@@ -2458,6 +2458,9 @@ components:
           items:
             type: object
             properties: {peer_id: {$ref: "#/components/schemas/PeerId"}, machine: {type: string}}
+        losses_total:
+          type: integer
+          description: Only on request. How many peers have ended without a planned stop since this node started
         departures:
           type: array
           description: Only on request. The last five peers that ended, as planned or not; the newest comes first

@@ -300,6 +300,10 @@ static void service_print(const struct request *request, const json_t *service)
                 json_text_in(service, "status"), instance_count(service),
                 count_of(service, "expected"), count_of(service, "missing"));
     json_auto_t *details = is_for_person ? details_fetch(request, name) : NULL;
+    long long crashes = count_of(details, "losses_total");
+    if (crashes > 0)
+        output_tell("Its instances have crashed or been lost %lld time%s since this node started.",
+                    crashes, crashes == 1 ? "" : "s");
     peers_explain(request, name, json_object_get(details, "machines"));
     long long shown_count = departures_explain(json_object_get(details, "departures"));
     if (count_of(service, "lost") > shown_count) {

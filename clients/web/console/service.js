@@ -115,7 +115,8 @@ function instancesCard(service, peers) {
 
 /** Lists the latest departures, and then any earlier ones that still count as lost.
  * @param {Service} service @returns {Element} */
-function departuresCard({ departures = [], last_loss: last, losses = last ? [last] : [] }) {
+function departuresCard({ departures = [], last_loss: last, losses = last ? [last] : [],
+                          losses_total: total = 0 }) {
   const ids = new Set(departures.map(({ peer_id: id }) => id));
   const events = [...departures, ...losses.filter(({ peer_id: id }) => !ids.has(id))]
     .map(({ since, peer_id: id, cause, machine, lost = true }) => ({
@@ -123,7 +124,10 @@ function departuresCard({ departures = [], last_loss: last, losses = last ? [las
       title: phrase`${peerName(id)} ${lost ? 'was lost' : 'ended'}${
         machine ? phrase` on ${nodeName(machine)}` : ''}`,
       text: cause ? phrase`Cause: ${nameOf(cause)}.` : [] }));
-  return card('Recent departures', [], events.length ? eventList(events) : muted('None.'),
+  const crashes = total === 0 ? [] : [make('p', {}, 'Instances have crashed or been lost ',
+                                           `${count(total, 'time')} since this node started.`)];
+  return card('Recent departures', [], ...crashes,
+              events.length ? eventList(events) : muted('None.'),
               make('p', { class: 'note' }, 'An instance that ends without a planned stop counts ',
                    'as lost for an hour, or until a new one takes its place.'));
 }

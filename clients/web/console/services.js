@@ -9,6 +9,7 @@ import { count, moment, timeOf } from '../pages/words.js';
 /** @typedef {{name: string, status: string, healthy: number, unknown: number, failing: number,
  *   maintenance: number, lost?: number, last_loss?: Loss, outage?: Loss, losses?: Loss[],
  *   expected?: number, missing?: number, failure?: Loss, departures?: Loss[],
+ *   losses_total?: number,
  *   machines?: {peer_id: string, machine: string}[]}} Service */
 
 const SEVERITIES = ['down', 'absent', 'degraded', 'maintenance', 'up'];

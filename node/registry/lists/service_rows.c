@@ -272,6 +272,7 @@ void api_v1_service(struct api *api, const struct api_call *call)
         if (service != NULL)
             machines_put(&api->view, &service->peers, &json);
         departures_put(api, call->id, &json);
+        writer_put_number(&json, "losses_total", service_health_loss_total(&api->view, call->id));
     }
     api_json_end(&json);
     api_answer_scratch(api, call->exchange,

@@ -57,6 +57,7 @@ export async function a_crash_is_never_a_deregistration(visit) {
   await region(page, 'Problems').getByRole('link', { name: 'ledger', exact: true }).click();
   await titled(page, 'ledger is down.');
   await region(page, 'Recent departures').getByText('ledger-1 was lost on n0').waitFor();
+  await region(page, 'Recent departures').getByText('crashed or been lost 1 time ').waitFor();
   await region(page, 'Recent departures').getByText('was killed by SIGKILL').waitFor();
   await suitsEverybody(visit, page);
   await region(page, 'Recent departures').getByRole('link', { name: 'ledger-1' }).click();
