@@ -2432,6 +2432,7 @@ components:
               next_step: {type: string}
               since: {type: string, description: "When the problem began, or else when this node first saw it (UTC)"}
               duration_s: {type: integer}
+              failures: {type: integer, description: How often the service has failed without five quiet minutes}
     Service:
       type: object
       required: [name, status, healthy, unknown, failing, maintenance]

@@ -73,6 +73,7 @@ static void problem_put(const struct api *api, const struct problem *problem,
         writer_put_string(json, "machine", cause->machine[0] != '\0' ? cause->machine : NULL);
         writer_put_string(json, "cause", cause->text[0] != '\0' ? cause->text : NULL);
         writer_put_string(json, "next_step", problem_next_step(problem, text));
+        writer_put_number(json, "failures", problem->failures);
     }
     writer_put_string(json, "since",
                       time_text_iso(view_wall_ms(&api->view, since_ms) * 1000, text));
@@ -98,7 +99,7 @@ void api_v1_problems(struct api *api, const struct api_call *call)
     for (const struct problem *each = list.items; each < list.items + list.count; each++) {
         counts[each->severity]++;
         if (error == NULL && each->severity >= threshold.severity &&
-            seconds_since(api, each->since_ms[threshold.severity]) >= threshold.for_s)
+            problem_lasted_ms(api, each, threshold.severity) / 1000 >= threshold.for_s)
             error = "the cluster has a problem that needs attention";
     }
     api_json_begin(api, &json);

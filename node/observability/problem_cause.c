@@ -162,3 +162,16 @@ size_t problem_cause_find(const struct api *api, const struct service_row *row,
         out->last_change_wall_ms = declared_wall_ms;
     return search.cost + DEPARTURES_COST;
 }
+
+void problem_cause_of_event(const struct view *view, const struct gossip_event *event,
+                            const struct record *record, struct problem_cause *out)
+{
+    struct cause_search search = {.view = view, .cause = out};
+    char reason[HEALTH_TEXT_BYTES], tag[NUMBER_HEX_SIZE];
+    struct health health;
+
+    (void)health_read(record, &health);
+    cause_set(&search, record, view_node_name(view, event->peer.home, tag),
+              event->kind == GOSSIP_EVENT_PEER_DOWN ? down_reason_text(peer_loss_of(event), reason)
+                                                    : health_reason_text(&health, reason));
+}

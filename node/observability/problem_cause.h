@@ -18,3 +18,6 @@ struct problem_cause {
  * the search, in visits of peers. */
 size_t problem_cause_find(const struct api *, const struct service_row *, uint64_t declared_wall_ms,
                           struct problem_cause *out);
+/* Describes a peer that has just been removed, or has become unhealthy. */
+void problem_cause_of_event(const struct view *, const struct gossip_event *, const struct record *,
+                            struct problem_cause *out);

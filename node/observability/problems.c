@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/shell.h"
 #include "node/cluster/known_services.h"
+#include "node/observability/failure_series.h"
 #include "node/observability/node_problems.h"
 #include "node/observability/ready.h"
 #include "node/registry/lists/service_rows.h"
@@ -17,8 +18,6 @@
 
 /* Restarts and deployments are over by then. */
 #define PROBLEM_LOG_AFTER_MS 30000
-/* A problem that returns sooner keeps its start, so that a crash loop is one lasting problem. */
-#define PROBLEM_END_AFTER_MS 10000
 /* Further warnings wait for the next minute, so that a large outage cannot flood the log. */
 #define PROBLEM_LOGS_PER_MINUTE 30
 #define MINUTE_MS               60000
@@ -34,7 +33,11 @@ struct cause_inputs {
 
 struct tracked_problem {
     TAILQ_ENTRY(tracked_problem) in_queue;
-    struct problem problem;
+    struct problem problem; /* the present state; tracked_report adds the past failures */
+    struct service_failures failures;
+    struct problem_cause failure_cause; /* of the latest failure */
+    bool is_known;
+    uint64_t lasted_ms; /* when it was last listed */
     char name[PEER_ARCHETYPE_MAX_BYTES + 1];
     enum severity logged;
     /* For each severity, the earliest time at which it can have begun. */
@@ -52,7 +55,8 @@ struct problem_tracker {
     struct table by_name;
     size_t counts[SEVERITIES];
     bool is_truncated;
-    int64_t complete_ms; /* when an update last saw all problems */
+    uint64_t truncated_until_ms; /* a failure found no room, so a series may be missing */
+    int64_t complete_ms;         /* when an update last saw all problems */
     uint64_t log_minute_end_ms;
     unsigned log_count;
     struct node_problems nodes;
@@ -118,6 +122,10 @@ char *problem_summary(const struct view *view, const struct problem *problem,
                                     counts[i], words[i]);
             separator = ',';
         }
+    if (problem->failures > 1)
+        snprintf(out + len, PROBLEM_TEXT_BYTES - len, "; %s %llu times",
+                 problem->severity == SEVERITY_CRITICAL ? "went down" : "was degraded",
+                 (unsigned long long)problem->failures);
     return out;
 }
 
@@ -130,7 +138,8 @@ char *problem_next_step(const struct problem *problem, char out[PROBLEM_TEXT_BYT
     if (problem->row.status == SERVICE_ABSENT) {
         step = "start it, or run: sudo aurora services --retire ";
         prefix = "";
-    } else if (problem->row.status == SERVICE_UP && problem->row.counts[PEERS_MAINTENANCE] == 0) {
+    } else if (problem->row.status == SERVICE_UP && problem->row.counts[PEERS_MAINTENANCE] == 0 &&
+               problem->failures <= 1) {
         step = "start an instance, or run: sudo aurora services --expect ";
         prefix = "";
         end = "=COUNT";
@@ -170,23 +179,52 @@ void problems_free(struct api *api)
     mem_free(api->problem_tracker);
 }
 
-static int64_t tracked_age_ms(const struct api *api, const struct tracked_problem *tracked,
-                              enum severity severity)
+uint64_t problem_lasted_ms(const struct api *api, const struct problem *problem,
+                           enum severity severity)
 {
-    return (int64_t)api->http.now_ms - tracked->problem.since_ms[severity];
+    int64_t lasted_ms =
+        (int64_t)api->http.now_ms - problem->since_ms[severity] - problem->uncounted_ms[severity];
+
+    return lasted_ms > 0 ? (uint64_t)lasted_ms : 0;
 }
 
-static void tracked_end(struct api *api, struct tracked_problem *tracked)
+/* Returns the problem as it is listed. A service that is gone and retired has none. */
+static struct problem tracked_report(const struct api *api, const struct tracked_problem *tracked)
+{
+    struct problem problem = tracked->problem;
+
+    if (tracked->is_known || problem.row.status != SERVICE_ABSENT)
+        failure_series_apply(&tracked->failures, &problem, (int64_t)api->http.now_ms);
+    if (problem.severity > tracked->problem.severity)
+        problem.cause = &tracked->failure_cause;
+    return problem;
+}
+
+/* Logs the end of a problem, and forgets the service once a failure would start a new series. */
+static void tracked_end_if_over(struct api *api, struct tracked_problem *tracked)
 {
     struct problem_tracker *tracker = api->problem_tracker;
-    uint64_t duration_s =
-        (uint64_t)(tracked_age_ms(api, tracked, SEVERITY_WARNING) - PROBLEM_END_AFTER_MS) / 1000;
+    struct problem report = tracked_report(api, tracked);
 
-    if (tracked->logged != SEVERITY_NONE)
+    if (report.severity != SEVERITY_NONE)
+        tracked->lasted_ms = problem_lasted_ms(api, &report, SEVERITY_WARNING);
+    if (tracked->problem.severity != SEVERITY_NONE ||
+        api->http.now_ms < tracked->ends_ms[SEVERITY_WARNING])
+        return;
+    bool has_room = tracked->is_known || tracker->counts[SEVERITY_NONE] <= SERVICE_ROWS_MAX;
+    bool has_series = tracked->failures.series[SEVERITY_WARNING].count > 0;
+    if (tracked->logged != SEVERITY_NONE && (report.severity == SEVERITY_NONE || !has_room)) {
         log_say(LOG_LEVEL_INFO, "service.recovered", "a service's problem has ended",
                 log_text("service", tracked->name),
-                log_text("status", problem_status_name(&tracked->problem)),
-                log_number("duration_s", duration_s));
+                log_text("status", problem_status_name(&report)),
+                log_number("duration_s", tracked->lasted_ms / 1000));
+        tracked->logged = SEVERITY_NONE;
+    }
+    if (has_series && has_room)
+        return;
+    if (has_series)
+        tracker->truncated_until_ms = api->http.now_ms + FAILURE_QUIET_MS;
+    tracker->counts[SEVERITY_NONE]--;
     TAILQ_REMOVE(&tracker->queue, tracked, in_queue);
     table_remove(&tracker->by_name, view_hash(&api->view, tracked->problem.name), tracked);
     mem_free(tracked);
@@ -224,7 +262,32 @@ static void tracked_update(struct api *api, struct tracked_problem *tracked,
         tracked->has_cause = false;
     tracked->inputs = inputs;
     tracked_allow_for_maintenance(&api->view, tracked);
+    tracked->is_known = known != NULL;
+    failure_series_update(&tracked->failures, problem, (int64_t)api->http.now_ms);
     api->problem_tracker->counts[problem->severity]++;
+}
+
+static struct tracked_problem *tracked_find(const struct api *api, struct span name)
+{
+    uint64_t hash = view_hash(&api->view, name);
+    struct tracked_problem *tracked;
+
+    TABLE_FOREACH(tracked, &api->problem_tracker->by_name, hash)
+        if (span_equal(tracked->problem.name, name))
+            break;
+    return tracked;
+}
+
+static struct tracked_problem *tracked_new(struct api *api, struct span name)
+{
+    struct tracked_problem *tracked = mem_alloc(sizeof *tracked);
+
+    memcpy(tracked->name, name.data, name.len);
+    tracked->problem.name = span_of(tracked->name, name.len);
+    tracked->problem.cause = &tracked->cause;
+    TAILQ_INSERT_HEAD(&api->problem_tracker->queue, tracked, in_queue);
+    table_add(&api->problem_tracker->by_name, view_hash(&api->view, name), tracked);
+    return tracked;
 }
 
 /* Starts to track a service if it has a new problem. Every peer can have archetypes of its own, so
@@ -234,25 +297,48 @@ static void tracked_begin(struct api *api, struct service_row row, const struct 
     struct problem_tracker *tracker = api->problem_tracker;
     enum severity severity =
         service_severity(&api->view, &row, known != NULL ? known->expected : 0);
-    struct tracked_problem *tracked;
 
-    if (severity == SEVERITY_NONE || is_unlisted(&row.name, 1))
+    if (severity == SEVERITY_NONE || is_unlisted(&row.name, 1) ||
+        tracked_find(api, row.name) != NULL)
         return;
-    uint64_t hash = view_hash(&api->view, row.name);
-    TABLE_FOREACH(tracked, &tracker->by_name, hash)
-        if (span_equal(tracked->problem.name, row.name))
-            return;
-    if (known == NULL && tracker->counts[severity] >= SERVICE_ROWS_MAX) {
+    if (known == NULL && tracker->counts[severity] >= SERVICE_ROWS_MAX)
         tracker->is_truncated = true;
+    else
+        tracked_update(api, tracked_new(api, row.name), known);
+}
+
+void problems_on_peer(struct api *api, const struct gossip_event *event,
+                      const struct record *record)
+{
+    struct problem_tracker *tracker = api->problem_tracker;
+    const struct peer_description *peer = &record->peer;
+
+    if (api->http.thread != HTTP_FIRST_THREAD || !view_is_complete(&api->view))
         return;
+    enum instance_change change = failure_change_of(&api->view, event, record);
+    if (change == INSTANCE_UNAFFECTED || is_unlisted(peer->archetypes, peer->archetype_count))
+        return;
+    for (size_t i = 0; i < peer->archetype_count; i++) {
+        struct service_row row = service_health_row(&api->view, peer->archetypes[i]);
+        uint32_t expected = 0;
+        bool is_known = known_services_find(api->options.services, row.name, &expected);
+        enum severity severity = failure_severity_of(change, &row, expected, i == 0);
+
+        if (severity == SEVERITY_NONE && change != INSTANCE_STARTING)
+            continue;
+        struct tracked_problem *tracked = tracked_find(api, row.name);
+        if (tracked == NULL && !is_known && tracker->by_name.count >= SERVICE_ROWS_MAX) {
+            if (severity != SEVERITY_NONE)
+                tracker->truncated_until_ms = api->http.now_ms + FAILURE_QUIET_MS;
+            continue;
+        }
+        if (tracked == NULL)
+            tracked = tracked_new(api, row.name);
+        tracked->failures.is_starting = change == INSTANCE_STARTING;
+        failure_series_add(&tracked->failures, severity, row.status, (int64_t)api->http.now_ms);
+        if (severity != SEVERITY_NONE)
+            problem_cause_of_event(&api->view, event, record, &tracked->failure_cause);
     }
-    tracked = mem_alloc(sizeof *tracked);
-    memcpy(tracked->name, row.name.data, row.name.len);
-    tracked->problem.name = span_of(tracked->name, row.name.len);
-    tracked->problem.cause = &tracked->cause;
-    TAILQ_INSERT_HEAD(&tracker->queue, tracked, in_queue);
-    table_add(&tracker->by_name, hash, tracked);
-    tracked_update(api, tracked, known);
 }
 
 /* Finds the cause, and moves the start back to it. The start never precedes a time at which this
@@ -266,6 +352,9 @@ static size_t tracked_explain(struct api *api, struct tracked_problem *tracked)
         return 0;
     size_t cost = problem_cause_find(api, &problem->row, tracked->inputs.declared_wall_ms, cause);
     tracked->has_cause = true;
+    if (tracked->failures.series[problem->severity].is_ongoing && !tracked->failures.is_starting &&
+        problem->row.status <= SERVICE_DEGRADED)
+        tracked->failure_cause = *cause;
     tracked_allow_for_maintenance(&api->view, tracked);
     tracked->cause_ms = api->http.now_ms;
     tracked->cause_stamp = view_stamp_of(&api->view, problem->name);
@@ -308,9 +397,7 @@ static bool tracker_update(struct api *api)
     for (tracked = TAILQ_FIRST(&tracker->queue); tracked != NULL; tracked = next) {
         next = TAILQ_NEXT(tracked, in_queue);
         tracked_update(api, tracked, known_table_find(&known, tracked->problem.name));
-        if (tracked->problem.severity == SEVERITY_NONE &&
-            api->http.now_ms >= tracked->ends_ms[SEVERITY_WARNING])
-            tracked_end(api, tracked);
+        tracked_end_if_over(api, tracked);
     }
     for (size_t i = 0; i < known.count; i++)
         tracked_begin(api, service_health_row(&api->view, span_of_text(known.entries[i].name)),
@@ -338,11 +425,16 @@ static void tracker_explain(struct api *api)
 
 /* --- The log --- */
 
-static void tracked_log(struct api *api, struct tracked_problem *tracked)
+static void tracked_log_if_due(struct api *api, struct tracked_problem *tracked,
+                               enum severity severity)
 {
-    const struct problem *problem = &tracked->problem;
+    const struct problem report = tracked_report(api, tracked), *problem = &report;
     char summary[PROBLEM_TEXT_BYTES], step[PROBLEM_TEXT_BYTES];
 
+    if (problem->severity != severity || tracked->logged >= severity ||
+        (problem->cause == &tracked->cause && !tracked->has_cause) ||
+        problem_lasted_ms(api, problem, tracked->logged + 1) < PROBLEM_LOG_AFTER_MS)
+        return;
     tracked->logged = problem->severity;
     api->problem_tracker->log_count++;
     log_say(LOG_LEVEL_WARNING, "service.problem",
@@ -350,7 +442,7 @@ static void tracked_log(struct api *api, struct tracked_problem *tracked)
             log_text("service", tracked->name),
             log_text("severity", problem_severity_name(problem)),
             log_text("summary", problem_summary(&api->view, problem, summary)),
-            log_text("machine", tracked->cause.machine), log_text("cause", tracked->cause.text),
+            log_text("machine", problem->cause->machine), log_text("cause", problem->cause->text),
             log_text("next_step", problem_next_step(problem, step)));
 }
 
@@ -372,10 +464,8 @@ void problems_on_status(struct api *api)
     }
     for (enum severity each = SEVERITY_CRITICAL; each > SEVERITY_NONE; each--)
         TAILQ_FOREACH(tracked, &tracker->queue, in_queue)
-            if (tracker->log_count < PROBLEM_LOGS_PER_MINUTE && tracked->problem.severity == each &&
-                tracked->logged < each && tracked->has_cause &&
-                tracked_age_ms(api, tracked, tracked->logged + 1) >= PROBLEM_LOG_AFTER_MS)
-                tracked_log(api, tracked);
+            if (tracker->log_count < PROBLEM_LOGS_PER_MINUTE)
+                tracked_log_if_due(api, tracked, each);
 }
 
 /* --- The list --- */
@@ -401,13 +491,16 @@ struct problem_list problems_list(struct api *api)
     node_problems_update(api, nodes);
     struct problem_list list = {
         .items = mem_alloc((tracker->by_name.count + nodes->count + 1) * sizeof *list.items),
-        .is_truncated = tracker->is_truncated};
+        .is_truncated = tracker->is_truncated || api->http.now_ms < tracker->truncated_until_ms};
 
     if (has_services) {
         tracker_explain(api);
-        TAILQ_FOREACH(tracked, &tracker->queue, in_queue)
-            if (tracked->problem.severity != SEVERITY_NONE)
-                list.items[list.count++] = tracked->problem;
+        TAILQ_FOREACH(tracked, &tracker->queue, in_queue) {
+            struct problem report = tracked_report(api, tracked);
+
+            if (report.severity != SEVERITY_NONE)
+                list.items[list.count++] = report;
+        }
     }
     for (size_t i = 0; i < nodes->count; i++)
         list.items[list.count++] =

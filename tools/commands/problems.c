@@ -68,6 +68,7 @@ const struct command command_problems = {
             "\n"
             "Exits with status 8 if a critical problem has lasted five minutes, or if the node's\n"
             "view of the cluster is incomplete. The options change only the exit status.\n"
+            "A service that keeps failing stays listed until it has worked for five minutes.\n"
             "\n"
             "  --for TIME  how long a problem must have lasted (default: 5m)\n"
             "  --warnings  count warnings too\n"

@@ -267,6 +267,7 @@ void api_on_event(struct api *api, const struct gossip_event *event)
         event->peer.record != NULL) {
         statement_record_of(event->peer.record, &decoded);
         record = &decoded;
+        problems_on_peer(api, event, record);
         if (event->kind != GOSSIP_EVENT_PEER_DOWN)
             losses_on_record(api->departures, &api->view, record);
     }

@@ -119,6 +119,16 @@ def test_why_names_the_machines_only_at_a_terminal(cluster: Cluster, capfd: Any)
         assert "crashed" in piped and not any(word in piped for word in ("n0", "web-2", "--clear"))
 
 
+def test_why_counts_the_crashes_of_an_instance_that_has_restarted(node: Node) -> None:
+    run = ["run", "--id", "web-1", "--archetype", "web"]
+    crash = 'for i in $(seq 500); do "$0" --data "$1" peers | grep -q web-1 && break; done; exit 3'
+    for _ in range(2):
+        command(node, *run, "--", "sh", "-c", crash, str(AURORA), str(node.data), status=3)
+    assert node.register("web-1", ["web"]).ok
+    assert " 2 times " in at_terminal(node, "why", "--service", "web")
+    assert node.get("/v1/problems").json()["problems"][0]["failures"] == 2
+
+
 def test_retiring_a_service_that_never_started_suggests_clearing(node: Node) -> None:
     assert "--clear" not in command(node, "services", "--retire", "db", status=4)
     failed = {"peer_id": "db-1", "port": 80, "archetypes": ["db"], "exit": "crashed"}

@@ -25,7 +25,7 @@ static void problems_end(void)
 
 TestSuite(problems, .init = problems_begin, .fini = problems_end);
 
-enum instance { STOPPED, PASSING, FAILING, IN_MAINTENANCE, INSTANCE_STATES };
+enum instance { STOPPED, PASSING, FAILING, IN_MAINTENANCE, CRASHED };
 
 /* Adds or updates a peer that node n2 checks, and that was registered at the node `origin`. */
 static void instance_put(const char *id, const char *service, enum instance state,
@@ -106,97 +106,286 @@ static bool problem_has(const char *name, const char *members)
     return json_has(problem_in(ask_json("GET", "/v1/problems", NULL), name), members);
 }
 
-/* --- The reference model --- */
+static void instance_crash(const char *id)
+{
+    const struct view_peer *peer = view_peer_find(&stage->api.view, span_of_text(id));
 
-#define MODEL_SERVICES  2
-#define MODEL_INSTANCES 2
+    stage_event(stage, (struct gossip_event){
+                           .kind = GOSSIP_EVENT_PEER_DOWN,
+                           .peer = {.record = blob_retain(peer->record),
+                                    .home = STAGE_OTHER,
+                                    .epoch = STAGE_EPOCH,
+                                    .version = ++stage->version,
+                                    .reason = PEER_DOWN_DEREGISTERED,
+                                    .failure = blob_new(span_of_text("was killed by SIGKILL"))}});
+}
 
-/* Levels are 0 for no problem, 1 for a warning and 2 for critical. */
-struct model_service {
-    char name[2];
-    enum instance instances[MODEL_INSTANCES];
-    unsigned expected, level, logged;
-    unsigned lasted_s[3];        /* for how long it has had at least each level */
-    unsigned paused_s[3];        /* for how long it has been below each */
-    bool stopped_in_maintenance; /* the instance that stopped last */
+/* --- Random histories, judged by what clients experience --- */
+
+#define HISTORIES       60
+#define CRON_INTERVAL_S 300
+
+/* A history knows when its clients had no working instance, and nothing of the node's rules. */
+struct history {
+    struct prng prng;
+    unsigned seed, instances, release;
+    int now_s, cron_offset_s, mailed_s;
+    int first_error_s, last_error_s; /* of the errors that had no five quiet minutes between them */
+    int owed_since_s, due_s;         /* a mail must be sent between these, unless `due_s` is 0 */
+    int excused_until_s;             /* a later mail is a false alarm */
+    unsigned dues;
 };
 
-static void model_change(struct model_service *service, struct prng *prng)
+static unsigned history_below(struct history *history, unsigned limit)
 {
-    size_t index = prng_below(prng, MODEL_INSTANCES + 1);
-    unsigned counts[INSTANCE_STATES] = {0};
-
-    if (index == MODEL_INSTANCES) {
-        service->expected = (unsigned)prng_below(prng, 3);
-        service_expect(service->name, service->expected);
-    } else {
-        enum instance before = service->instances[index];
-
-        service->instances[index] = (enum instance)prng_below(prng, INSTANCE_STATES);
-        if (before != STOPPED && service->instances[index] == STOPPED)
-            service->stopped_in_maintenance = before == IN_MAINTENANCE;
-        instance_set((char[]){service->name[0], (char)('0' + index), '\0'}, service->name,
-                     service->instances[index]);
-    }
-    for (size_t i = 0; i < MODEL_INSTANCES; i++)
-        counts[service->instances[i]]++;
-    service->level = counts[FAILING] > 0 || counts[PASSING] < service->expected;
-    bool is_planned = counts[IN_MAINTENANCE] > 0 || service->stopped_in_maintenance;
-    if (counts[PASSING] == 0 && (counts[FAILING] > 0 || !is_planned))
-        service->level *= 2;
+    return (unsigned)prng_below(&history->prng, limit);
 }
 
-static void model_check(struct model_service *service, unsigned passed_s, const json_t *response,
-                        const char *log)
+static void history_note_error(struct history *history)
 {
-    const json_t *problem = problem_in(response, service->name);
-    char text[80];
+    int now_s = history->now_s;
 
-    for (unsigned level = 1; level <= 2; level++) {
-        unsigned *lasted_s = &service->lasted_s[level], *paused_s = &service->paused_s[level];
-
-        *paused_s = service->level >= level ? 0 : *paused_s + passed_s;
-        *lasted_s = *paused_s == 0 || (*lasted_s > 0 && *paused_s < 10) ? *lasted_s + passed_s : 0;
+    if (now_s - history->last_error_s >= 300)
+        history->first_error_s = now_s;
+    history->last_error_s = now_s;
+    if (now_s - history->first_error_s >= 300)
+        history->excused_until_s = now_s + 300;
+    if (now_s - history->first_error_s >= 600 && history->due_s == 0) {
+        history->owed_since_s = now_s - 300;
+        history->due_s = now_s + 300;
     }
-    snprintf(text, sizeof text, "{\"severity\":\"%s\",\"duration_s\":%u}",
-             service->level == 2 ? "critical" : "warning", service->lasted_s[service->level]);
-    cr_assert(service->level == 0 ? problem == NULL : json_has(problem, text), "%s", text);
-
-    bool warns = service->level > service->logged && service->lasted_s[service->logged + 1] >= 30;
-    bool recovers = service->lasted_s[1] == 0 && service->logged > 0;
-    snprintf(text, sizeof text, "service=%s severity=", service->name);
-    cr_assert_eq(count_of(log, text), warns, "%s", log);
-    snprintf(text, sizeof text, "service=%s status=", service->name);
-    cr_assert_eq(count_of(log, text), recovers, "%s", log);
-    if (warns || recovers)
-        service->logged = service->level;
 }
 
-Test(problems, list_status_and_log_match_a_model_after_random_changes)
+/* An error of 0 seconds begins and ends between two status events. */
+static void history_pass(struct history *history, unsigned seconds, bool has_errors)
 {
-    struct model_service services[MODEL_SERVICES] = {{.name = "a"}, {.name = "b"}};
-    struct prng prng;
-
-    prng_seed(&prng, (uint8_t[32]){7});
-    for (unsigned step = 0; step < 800; step++) {
-        unsigned passed_s = 1 + (unsigned)prng_below(&prng, 15);
-        unsigned for_s = (unsigned)prng_below(&prng, 60), level = 1 + step % 2;
-        bool fails = false;
-        char target[64];
-
-        model_change(&services[prng_below(&prng, MODEL_SERVICES)], &prng);
-        stage_status(stage, true, true);
-        seconds_pass(passed_s);
-        snprintf(target, sizeof target, "/v1/problems?for=%u&warnings=%s", for_s,
-                 level == 1 ? "true" : "false");
-        const char *log = log_heard(), *response = answer_to("GET", target, NULL);
-        const json_t *body = json_in(response);
-        for (size_t i = 0; i < MODEL_SERVICES; i++) {
-            model_check(&services[i], passed_s, body, log);
-            fails |= services[i].level >= level && services[i].lasted_s[level] >= for_s;
+    if (has_errors)
+        history_note_error(history);
+    while (seconds-- > 0) {
+        seconds_pass(1);
+        int now_s = ++history->now_s;
+        if (has_errors)
+            history_note_error(history);
+        bool is_cron = now_s % CRON_INTERVAL_S == history->cron_offset_s;
+        if ((is_cron || now_s % 10 == 0) &&
+            answer_status(answer_to("GET", "/v1/problems", NULL)) != 200) {
+            cr_assert_leq(now_s, history->excused_until_s, "seed %u: false alarm at %d s",
+                          history->seed, now_s);
+            history->mailed_s = is_cron ? now_s : history->mailed_s;
         }
-        cr_assert_eq(answer_status(response), fails ? 503 : 200, "step %u: %s", step, response);
+        if (now_s == history->due_s) {
+            cr_assert_geq(history->mailed_s, history->owed_since_s, "seed %u: no mail by %d s",
+                          history->seed, now_s);
+            history->due_s = 0;
+            history->dues++;
+        }
     }
+}
+
+static void history_set_all(struct history *history, enum instance state)
+{
+    char id[32];
+
+    for (unsigned i = 0; i < history->instances; i++) {
+        snprintf(id, sizeof id, "web-%u-%u", history->release, i);
+        if (state == CRASHED)
+            instance_crash(id);
+        else
+            instance_set(id, "web", state);
+    }
+}
+
+/* A deployment, a change of scale or a reboot. New instances may fail checks while they start. */
+static void history_planned_stop(struct history *history)
+{
+    bool is_in_maintenance = history_below(history, 4) == 0;
+
+    history_pass(history, 15, false);
+    if (is_in_maintenance)
+        history_set_all(history, IN_MAINTENANCE);
+    history_set_all(history, STOPPED);
+    history_pass(history, history_below(history, is_in_maintenance ? 700 : 120), false);
+    history->release += history_below(history, 2);
+    history->instances = 1 + history_below(history, 3);
+    service_expect("web", history->instances);
+    if (history_below(history, 2) == 0) {
+        history_set_all(history, FAILING);
+        history_pass(history, history_below(history, 30), false);
+    }
+    history_set_all(history, PASSING);
+    history_pass(history, 15 + history_below(history, 100), false);
+}
+
+/* One outage, a crash loop or a flapping check. */
+static void history_failures(struct history *history)
+{
+    static const unsigned scales_s[] = {1, 10, 60, 300, 800};
+    unsigned down_s = scales_s[history_below(history, 5)];
+    unsigned up_s = scales_s[1 + history_below(history, 4)];
+    int end_s = history->now_s + (int)(history_below(history, 2) * history_below(history, 1500));
+    enum instance state = history_below(history, 2) == 0 ? CRASHED : FAILING;
+
+    do {
+        history_set_all(history, state);
+        history_pass(history, history_below(history, down_s), true);
+        history->release += state == CRASHED && history->seed % 2 == 0;
+        history_set_all(history, PASSING);
+        history_pass(history, 1 + history_below(history, up_s), false);
+    } while (history->now_s < end_s);
+}
+
+Test(problems, cron_reports_what_clients_suffer_and_nothing_else)
+{
+    unsigned dues = 0;
+
+    for (unsigned seed = 0; seed < HISTORIES; seed++) {
+        struct history history = {.seed = seed, .instances = 1, .last_error_s = -300};
+
+        prng_seed(&history.prng, (uint8_t[32]){(uint8_t)seed, (uint8_t)(seed >> 8)});
+        history.cron_offset_s = (int)history_below(&history, CRON_INTERVAL_S);
+        service_expect("web", 1);
+        history_set_all(&history, PASSING);
+        while (history.now_s < 3600)
+            (history_below(&history, 4) < seed % 5 ? history_failures
+                                                   : history_planned_stop)(&history);
+        history_pass(&history, 300, false);
+        cr_assert(answers("GET", "/v1/problems", NULL, 200, "\"problems\":[]"), "seed %u", seed);
+        history_set_all(&history, STOPPED);
+        (void)log_heard();
+        dues += history.dues;
+    }
+    cr_assert_gt(dues, HISTORIES);
+}
+
+/* --- Failures that return --- */
+
+static void crashes_repeat(unsigned count, unsigned up_s)
+{
+    instance_set("web-1", "web", PASSING);
+    while (count-- > 0) {
+        instance_crash("web-1");
+        instance_set("web-1", "web", PASSING);
+        seconds_pass(up_s);
+    }
+}
+
+Test(problems, returning_failure_is_listed_until_five_minutes_are_quiet)
+{
+    crashes_repeat(1, 100);
+    cr_assert(answers("GET", "/v1/problems?for=0", NULL, 200, "\"problems\":[]"));
+    crashes_repeat(2, 100);
+    seconds_pass(199);
+    cr_assert(problem_has("web", "{\"severity\":\"critical\",\"status\":\"up\",\"failures\":3,"
+                                 "\"duration_s\":499,\"machine\":\"n2\","
+                                 "\"next_step\":\"aurora why --service web\"}"));
+    cr_assert(answers("GET", "/v1/problems?for=200", NULL, 503, "SIGKILL"));
+    cr_assert(answers("GET", "/v1/problems?for=201", NULL, 200, "3 times"));
+    cr_assert_eq(count_of(log_heard(), "service=web"), 1);
+    seconds_pass(1);
+    cr_assert(answers("GET", "/v1/problems?for=0", NULL, 200, "\"problems\":[]"));
+    cr_assert_eq(count_of(log_heard(), "status=up duration_s=200"), 1);
+    cr_assert(answers("GET", "/v1/services/web?details=true", NULL, 200, "\"losses_total\":3"));
+}
+
+Test(problems, crash_loop_beside_a_working_instance_is_a_warning)
+{
+    instance_set("web-2", "web", PASSING);
+    crashes_repeat(7, 60);
+    cr_assert(answers("GET", "/v1/problems?for=0", NULL, 200, "\"failures\":7"));
+    cr_assert(answers("GET", "/v1/problems?warnings=true", NULL, 503, "\"warnings\":1"));
+}
+
+Test(problems, instances_that_fail_together_are_one_failure)
+{
+    static const enum instance states[] = {PASSING, FAILING, PASSING};
+
+    instance_set("web-3", "web", PASSING);
+    for (size_t i = 0; i < 3; i++) {
+        instance_set("web-1", "web", states[i]);
+        instance_set("web-2", "web", states[i]);
+    }
+    cr_assert(answers("GET", "/v1/problems", NULL, 200, "\"problems\":[]"));
+}
+
+Test(problems, past_failures_of_unknown_services_are_limited)
+{
+    char name[16];
+
+    for (unsigned i = 0; i <= SERVICE_ROWS_MAX; i++) {
+        snprintf(name, sizeof name, "s%u", i);
+        instance_set(name, name, PASSING);
+        instance_set(name, name, FAILING);
+        instance_set(name, name, STOPPED);
+    }
+    service_expect("web", 1);
+    crashes_repeat(2, 1);
+    cr_assert(answers("GET", "/v1/problems?for=0", NULL, 503, "\"truncated\":true"));
+    seconds_pass(300);
+    cr_assert(answers("GET", "/v1/problems?for=0", NULL, 200, "\"truncated\":false"));
+}
+
+Test(problems, removed_service_is_not_listed_for_its_past_failures)
+{
+    crashes_repeat(3, 20);
+    instance_set("web-1", "web", STOPPED);
+    cr_assert(answers("GET", "/v1/problems?for=0", NULL, 200, "\"problems\":[]"));
+}
+
+Test(problems, expired_lease_is_a_failure_if_the_instance_is_expected)
+{
+    service_expect("web", 1);
+    instance_set("web-1", "web", PASSING);
+    for (unsigned i = 0; i < 2; i++) {
+        stage_peer_gone(stage, "web-1", PEER_DOWN_EXPIRED);
+        seconds_pass(100);
+        cr_assert(problem_has("web", "{\"status\":\"absent\"}"));
+        instance_set("web-1", "web", PASSING);
+        seconds_pass(100);
+    }
+    cr_assert(answers("GET", "/v1/problems", NULL, 503, "\"failures\":2"));
+    for (unsigned i = 0; i < 2; i++) {
+        instance_set("job-1", "job", PASSING);
+        stage_peer_gone(stage, "job-1", PEER_DOWN_EXPIRED);
+    }
+    instance_set("job-1", "job", PASSING);
+    cr_assert_null(problem_in(ask_json("GET", "/v1/problems", NULL), "job"));
+}
+
+Test(problems, host_that_keeps_dying_is_a_returning_failure)
+{
+    instance_set("web-1", "web", PASSING);
+    for (unsigned i = 0; i < 3; i++) {
+        node_set(MEMBER_DEAD);
+        stage_home(stage, STAGE_OTHER, HOME_GONE, stage->wall_ms);
+        seconds_pass(100);
+        node_set(MEMBER_ALIVE);
+        stage_home(stage, STAGE_OTHER, HOME_PRESENT, stage->wall_ms);
+        seconds_pass(100);
+    }
+    cr_assert(problem_has("web", "{\"failures\":3,\"cause\":\"web-1: its node is down\"}"));
+}
+
+Test(problems, single_problem_is_logged_for_each_severity_and_when_it_ends)
+{
+    static const char *const ids[] = {"web-1", "web-2"};
+
+    instance_set(ids[0], "web", PASSING);
+    instance_set(ids[1], "web", PASSING);
+    for (size_t i = 0; i < 2; i++) {
+        instance_set(ids[i], "web", FAILING);
+        seconds_pass(29);
+        cr_assert_eq(count_of(log_heard(), "service=web"), 0);
+        seconds_pass(2);
+        cr_assert_eq(count_of(log_heard(), i == 0 ? "severity=warning" : "severity=critical"), 1);
+    }
+    instance_set(ids[0], "web", PASSING);
+    instance_set(ids[1], "web", PASSING);
+    seconds_pass(9);
+    cr_assert_eq(count_of(log_heard(), "service=web"), 0);
+    seconds_pass(2);
+    cr_assert_eq(count_of(log_heard(), "service.recovered"), 1);
+    seconds_pass(400);
+    cr_assert_eq(count_of(log_heard(), "service=web"), 0);
 }
 
 /* --- Single rules --- */
