@@ -33,6 +33,7 @@ void gossip_status_now(const struct gossip *g, struct gossip_status *status)
         .peers_visible = g->registry->visible_count,
         .records_held = g->registry->records_held,
         .deletions_held = g->registry->deletes_held,
+        .copies_held = copies_held_count(g),
         .large_bytes = g->registry->large_current_bytes,
         .view_digest = {g->registry->view_digest[0], g->registry->view_digest[1]},
         .epoch = g->epoch,

@@ -112,6 +112,7 @@ struct gossip_status {
     uint32_t health; /* Lifeguard's local health multiplier, from 0 (healthy) to HEALTH_MAX */
     uint32_t members_alive, members; /* both include this node */
     uint64_t peers_visible, records_held, deletions_held;
+    uint64_t copies_held; /* see copies_held_count() */
     uint64_t large_bytes; /* what counts towards LARGE_RECORDS_MAX_BYTES */
     /* Checksum of all visible peers (view_digest.h). It is equal on nodes that show the same
      * peers. */
