@@ -2425,7 +2425,7 @@ components:
               severity: {type: string, enum: [critical, warning]}
               kind: {type: string, enum: [service, node]}
               name: {type: string}
-              status: {type: string, description: The service's status or the node's state}
+              status: {type: string, description: "The service's status, or the node's state or fault, such as `disk-failing`"}
               summary: {type: string}
               machine: {type: string, nullable: true, description: The name of the machine's node}
               cause: {type: string, nullable: true}

@@ -16,6 +16,7 @@
 #include "node/system/fresh_random.h"
 #include "node/system/huge_pages.h"
 #include "node/system/log.h"
+#include "node/system/symptoms.h"
 
 /* Limits per iteration of the event loop, so that a flood of datagrams or commands cannot delay a
  * probe. Datagrams are limited by time, not by number, because verifying their signatures makes
@@ -211,6 +212,8 @@ static void receive_batch(struct driver *driver, size_t count, struct gossip_tim
 
         if (reason == DROP_NOT_FOR_US && driver->joins_senders)
             gossip_join_sender(driver->gossip, &packet->addr);
+        if (reason == DROP_UNKNOWN_KEY)
+            symptoms_note_unknown_key(&packet->addr, now.mono_ms);
         if (reason != DROP_NONE) {
             narrate_drop(driver->narrator, reason, &packet->addr, now.mono_ms);
         } else {

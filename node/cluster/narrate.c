@@ -429,11 +429,14 @@ static void narrate_quota(struct narrator *narrator, const struct gossip_status 
     narrator->has_warned_of_quota = percent >= (narrator->has_warned_of_quota ? 80 : 90);
 }
 
-/* Warns at 80 % of the limit, and again only after the number has fallen below 70 %. */
+bool deletions_are_near_limit(const struct gossip_status *status, bool were_near)
+{
+    return 100 * status->deletions_held / DELETIONS_MAX >= (were_near ? 70 : 80);
+}
+
 static void narrate_deletions(struct narrator *narrator, const struct gossip_status *status)
 {
-    uint64_t percent = 100 * status->deletions_held / DELETIONS_MAX;
-    bool is_near = percent >= (narrator->has_warned_of_deletions ? 70 : 80);
+    bool is_near = deletions_are_near_limit(status, narrator->has_warned_of_deletions);
 
     if (is_near && !narrator->has_warned_of_deletions)
         log_say(LOG_LEVEL_WARNING, "deletions.quota",

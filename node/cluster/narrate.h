@@ -17,3 +17,5 @@ uint64_t narrator_peer_count(const struct narrator *, const struct gossip_status
 /* Logs a dropped datagram, at most once a minute per reason. Ignores reasons that say nothing about
  * the sender. */
 void narrate_drop(struct narrator *, enum gossip_drop, const struct addr *from, uint64_t now_ms);
+/* Returns true from 80 % of the limit, until the number has fallen below 70 %. */
+bool deletions_are_near_limit(const struct gossip_status *, bool were_near);

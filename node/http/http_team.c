@@ -21,6 +21,7 @@
 #include "node/system/log.h"
 #include "node/system/net.h"
 #include "node/system/queue.h"
+#include "node/system/symptoms.h"
 
 /* Number of connections from one client address (http_client.h). */
 struct http_address {
@@ -289,6 +290,8 @@ void http_team_log_refusal(enum http_over over, const struct addr *from, uint64_
     char text[NET_TEXT_BYTES];
     uint64_t repeated;
 
+    if (over == OVER_ALL)
+        symptoms_note_refusal(SHARED_LIMIT_CONNECTIONS);
     if (log_limit_pass(&limit, now_ms, &repeated))
         log_say(LOG_LEVEL_WARNING, "http.refused",
                 "a connection or stream was refused, because too many are open",

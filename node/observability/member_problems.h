@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* member_problems.h - the problems of other nodes, as far as gossip reports them */
+/* member_problems.h - the members' problems, as far as gossip shows them */
 #pragma once
 
 #include "node/observability/node_problems.h"

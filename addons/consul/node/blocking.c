@@ -8,6 +8,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "addons/consul/node/clash.h"
 #include "addons/consul/node/loopback.h"
 #include "addons/consul/node/scan.h"
 #include "base/mem.h"
@@ -385,6 +386,11 @@ void blocking_on_event(struct api *api, const struct gossip_event *event,
     (void)event;
     if (record != NULL && blocking_of(api)->routing.is_following)
         routing_on_peer(&blocking_of(api)->routing, &api->view, record->peer.peer_id);
+}
+
+void blocking_find_problems(struct api *api, struct node_problems *list)
+{
+    clash_find_problems(&blocking_of(api)->routing, list);
 }
 
 void blocking_refuse_all(struct api *api, unsigned status, const char *text)

@@ -18,5 +18,6 @@ void blocking_init(struct api *);
 void blocking_free(struct api *);
 void blocking_on_event(struct api *, const struct gossip_event *, const struct record *);
 uint64_t blocking_turn(struct api *);
+void blocking_find_problems(struct api *, struct node_problems *);
 void blocking_stop(struct api *);
 void blocking_refuse_all(struct api *, unsigned status, const char *text);

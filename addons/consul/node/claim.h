@@ -17,6 +17,8 @@ struct container {
     char created[40];                /* in UTC and the format of RFC 3339, which sorts as text */
     const struct container *definer; /* whose labels apply to it, or NULL if it gets no routes */
     struct container *first_named;   /* of those that it defines, the first that names a router */
+    const struct container *rival;   /* if it was rejected, the one that has its name */
+    bool is_refused;                 /* the last routing_resolve left it without routes */
     bool is_unhealthy, is_gone, has_shared, names_router;
     bool is_unguarded; /* see overlap.c */
     bool is_local;     /* it runs on this node's host; only warnings depend on that */

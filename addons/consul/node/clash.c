@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "addons/consul/node/reference.h"
+#include "node/observability/node_problems.h"
 #include "node/system/log.h"
 
 static const char *clash_text(char *out, size_t bytes, struct span text)
@@ -109,4 +110,40 @@ void clash_log_unguarded(struct container *container, const struct label *router
             log_text("peer_id", clash_text(id, sizeof id, container->peer_id)),
             log_text("label", clash_text(key, sizeof key, router->name)),
             log_text("owner", clash_text(owner_id, sizeof owner_id, owner->peer_id)));
+}
+
+/* Visitors must not cause problems. Their records have no mark, but are always protected, and never
+ * supervised, checked or reported on (visitor.h). */
+static bool container_may_be_visitor(const struct container *container)
+{
+    struct record record;
+    struct health health;
+
+    statement_record_of(container->record, &record);
+    return record.has_token && !record.peer.is_supervised && !health_read(&record, &health);
+}
+
+void clash_find_problems(const struct routing *routing, struct node_problems *list)
+{
+    char id[PEER_ID_MAX_BYTES + 1], owner_id[PEER_ID_MAX_BYTES + 1];
+
+    for (size_t i = 0; i < routing->count; i++) {
+        const struct container *one = routing->all[i];
+
+        if (one->is_gone || !one->is_refused || container_may_be_visitor(one))
+            continue;
+        struct fault fault = {"routes-refused", "container gets no routes",
+                              .subject = one->peer_id};
+        clash_text(id, sizeof id, one->peer_id);
+        if (one->rival != NULL) {
+            fault.next_step = "rename its router, service or middleware; the log event "
+                              "consul.name_conflict shows the label";
+            node_problems_report(list, &fault, "%s: a name in its labels belongs to %s", id,
+                                 clash_text(owner_id, sizeof owner_id, one->rival->peer_id));
+        } else {
+            fault.next_step = "give the router with the login a rule; the log event "
+                              "consul.router_unguarded shows its container";
+            node_problems_report(list, &fault, "%s: its router could bypass a login", id);
+        }
+    }
 }

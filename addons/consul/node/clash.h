@@ -13,3 +13,7 @@ void clash_log_replaced(const struct routing *, struct container *);
 void clash_log_unverified(const struct routing *, struct container *, bool is_replica);
 /* Warns that the container gets no routes, because its router could replace one of `owner`. */
 void clash_log_unguarded(struct container *, const struct label *, const struct container *owner);
+
+struct node_problems;
+/* Reports each container that gets no routes. */
+void clash_find_problems(const struct routing *, struct node_problems *);

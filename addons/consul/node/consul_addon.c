@@ -148,6 +148,7 @@ const struct addon consul_addon = {
     .on_unknown_path = unsupported_request,
     .on_event = blocking_on_event,
     .turn = blocking_turn,
+    .find_problems = blocking_find_problems,
     .stop = blocking_stop,
     .refuse_all = blocking_refuse_all,
 };

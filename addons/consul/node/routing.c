@@ -104,6 +104,8 @@ void routing_on_peer(struct routing *routing, const struct view *view, struct sp
     if (new == NULL)
         return;
     new->definer = old != NULL &&span_equal(old->service, new->service) ? old->definer : NULL;
+    new->is_refused = old != NULL && old->is_refused;
+    new->rival = old != NULL ? old->rival : NULL;
     new->serial = routing->generation;
     new->part = view_stamp_of(view, new->service).part;
     new->logged_conflict = old != NULL ? old->logged_conflict : 0;
@@ -251,6 +253,7 @@ static void container_reject(struct container *container, const struct label *la
                              const struct container *owner)
 {
     container->definer = NULL;
+    container->rival = owner;
     clash_log_refused(container, label, owner);
 }
 
@@ -473,6 +476,7 @@ void routing_resolve(struct routing *routing)
 
         container->definer = container;
         container->first_named = NULL;
+        container->rival = NULL;
         container->labels->has_renamed = false;
         if (!container_passes(routing, container, CONFLICT_ROUTE) ||
             (routing->verifies_names && !container_passes_spelling(routing, container)))
@@ -507,6 +511,8 @@ void routing_resolve(struct routing *routing)
         stack_check_references(routing);
         overlap_check(routing);
     }
+    for (size_t i = 0; i < routing->count; i++)
+        routing->all[i]->is_refused = routing->all[i]->definer == NULL;
     outcome_note_changes(routing);
 }
 

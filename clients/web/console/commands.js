@@ -63,15 +63,6 @@ export function restartCommand(launch) {
   return isContainer(launch) ? `${supervisor} restart CONTAINER` : undefined;
 }
 
-/** Returns a command that shows the free space of the node's disk. The image has no `df`.
- * @param {Launch} launch @returns {string} */
-export function diskCommand(launch) {
-  const { supervisor, data } = launch;
-  if (supervisor === 'kubernetes') return 'kubectl get pvc';
-  if (isContainer(launch)) return `${supervisor} system df -v`;
-  return data ? `df -h ${quoted(data)}` : 'df -h';
-}
-
 /** Returns a command that runs `aurora` with access to the node's data directory.
  * @param {Launch} launch @param {string} words such as "key status" @returns {string} */
 export function auroraCommand(launch, words) {

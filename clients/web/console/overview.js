@@ -36,9 +36,10 @@ function clientsOf({ status, usage }) {
   return [clientsCard([{ name: status.name, usage: { clients } }])];
 }
 
-function warningsOf({ warnings, members }) {
+function warningsOf({ warnings, members, problemList: { problems } }) {
   const alive = members.filter(({ state }) => state === 'alive');
-  return hasNewWarnings(warnings, alive) ? [warningsCard(warnings, alive, WARNINGS_MAX)] : [];
+  return hasNewWarnings(warnings, alive, problems)
+    ? [warningsCard(warnings, alive, WARNINGS_MAX, problems)] : [];
 }
 
 function newHere() {

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 /* verdict.js - what is wrong with the cluster, since when, what that means, and what to do
  *
- * The node lists the problems of services and of dead or stopped nodes (problems.js). The checks
- * here cover the rest, such as a full disk. The most serious finding becomes the headline. */
-import { auroraCommand, diskCommand, isContainer, launchOf, quoted, restartCommand,
+ * The node lists the problems (problems.js). The checks here are those that need the browser: a
+ * node that does not respond, and nodes that disagree. The most serious finding is the headline. */
+import { auroraCommand, isContainer, launchOf, quoted, restartCommand,
          statusCommand } from './commands.js';
-import { storageOf } from '../pages/members.js';
 import { countdown, listed, nameOf, nodeName, phrase } from './phrase.js';
 import { incompleteFinding, problemsFinding } from './problems.js';
 import { count, duration, moment, reasonOf, sentence, timeOf } from '../pages/words.js';
@@ -38,12 +37,6 @@ function restartAdvice(title, launch, first = phrase``, host = '') {
 /* Returns " since 03:07", or nothing if the time is unknown. */
 function since(ms) {
   return ms ? ` since ${moment(ms)}` : '';
-}
-
-/* Returns the time of the last event about this node for which `test` returns true. */
-function lastAbout(cluster, name, test) {
-  const event = cluster.events.findLast((one) => one.node === name && test(one));
-  return event && timeOf(event.time);
 }
 
 /* --- This node ------------------------------------------------------------------------------- */
@@ -87,79 +80,7 @@ function silent(cluster) {
   };
 }
 
-/** For each name of a `trouble` in GET /v1/status, the end of the headline "node-1 ..." and a
- * command that helps. @type {Record<string, [string, string]>} */
-const TROUBLES = {
-  'address-gone': ['has been unable to send packets', 'ip address'],
-  'no-route': ['has been unable to send packets', 'ip route'],
-  forbidden: ['has been unable to send packets', 'sudo nft list ruleset'],
-  alone: ['has been unable to join the cluster', 'aurora status'],
-  'cut-off': ['has been cut off from the cluster', 'ip route'],
-  unheard: ['has been unreachable from the other nodes', 'aurora key status'],
-};
-
-/** @returns {Finding|null} */
-function troubled(cluster) {
-  const { status } = cluster;
-  const { trouble, name } = status;
-  if (!trouble) return null;
-  const [state, words] = TROUBLES[trouble.name] ?? ['has had a problem', 'aurora status'];
-  const launch = launchOf(cluster);
-  /* The image contains no network tools. */
-  const command = words.startsWith('aurora ') ? auroraCommand(launch, words.slice('aurora '.length))
-    : isContainer(launch) ? auroraCommand(launch, 'status') : words;
-  const began = timeOf(status.trouble_since);
-  const [what, ...rest] = trouble.text.split('. ');
-  return {
-    kind: 'bad', title: phrase`${nodeName(name)} ${state}${since(began)}.`, text: [sentence(what)],
-    advice: { title: 'What to do', text: [sentence(rest.join('. '))], command },
-  };
-}
-
-/** @returns {Finding|null} */
-function catchesUp({ status }) {
-  if (status.converged || status.cut_off) return null;
-  const sum = (key) => status.homes.reduce((all, home) => all + home[key], 0);
-  const [has, lacks] = [sum('version'), sum('behind_by')];
-  const text = lacks > 0 ? phrase`It has received ${has} of ${has + lacks} changes.`
-    : phrase`It has not finished syncing with the other nodes.`;
-  const began = timeOf(status.catching_up_since);
-  return {
-    kind: 'warn', title: phrase`${nodeName(status.name)} has been catching up${since(began)}.`,
-    text: phrase`${text} Some peers may be missing from its lists.`,
-    advice: { title: 'Wait a few seconds', text: phrase`This command waits until it has caught up:`,
-              command: `aurora --node ${quoted(status.http)} status --wait --timeout 60`,
-              note: phrase`If it takes longer than a minute, restart the node.` },
-  };
-}
-
 /* --- Other nodes ----------------------------------------------------------------------------- */
-
-/* Returns when the last of these nodes started: a node's epoch is its start, in seconds. */
-function lastStart(members) {
-  return Math.max(...members.map(({ epoch }) => epoch)) * 1000;
-}
-
-/** @returns {Finding|null} */
-function sameName(cluster) {
-  const alive = cluster.members.filter(({ state }) => state === 'alive');
-  const names = alive.map(({ name }) => name);
-  const twice = names.find((name, at) => names.indexOf(name) !== at);
-  if (twice === undefined) return null;
-  const same = alive.filter(({ name }) => name === twice);
-  const launch = launchOf(cluster, same.find(({ epoch }) => epoch * 1000 === lastStart(same)));
-  const rename = launch.config && !isContainer(launch)
-    ? phrase`Change the name in ${nameOf(launch.config)}, or with --name.`
-    : phrase`Change the name with ${isContainer(launch) ? 'AURORA_NAME' : '--name'}, or in its
-      configuration file.`;
-  return {
-    kind: 'bad',
-    title: phrase`${same.length} nodes have shared the name ${nodeName(twice)}${
-      since(lastStart(same))}.`,
-    text: phrase`Commands that use this name may reach the wrong node.`,
-    advice: restartAdvice('Rename the newest node', launch, rename),
-  };
-}
 
 /** @returns {Finding|null} */
 function viewsDiffer(cluster) {
@@ -178,28 +99,6 @@ function viewsDiffer(cluster) {
                             ${nodeName(smaller.name)} may need a restart.`),
   };
 }
-
-/** @returns {Finding|null} */
-function diskFull(cluster) {
-  const failing = cluster.members.filter((member) => (
-    ['alive', 'suspect'].includes(member.state) && storageOf(cluster, member) === 'failing'));
-  if (failing.length === 0) return null;
-  const names = failing.map(({ name }) => nodeName(name));
-  const began = failing.length === 1
-    && lastAbout(cluster, failing[0].name, ({ event }) => event === 'store.write_failed');
-  const launch = launchOf(cluster, failing[0]);
-  return {
-    kind: 'bad',
-    title: phrase`${listed(names)} ${began ? 'has been unable to' : 'cannot'} write to disk${
-      since(began)}.`,
-    text: phrase`Peers can still register there, but a crash would lose recent changes.`,
-    advice: { title: 'Free up disk space', text: whereToRun(launch), command: diskCommand(launch),
-              note: phrase`Do not restart the node until this warning is gone.` },
-  };
-}
-
-/* A node in these states is not among the problems yet, because the cluster has not decided. */
-const UNRESPONSIVE = { unreachable: 'bad', suspect: 'warn' };
 
 /* Returns how many peers of a node had an event that passes the test, since the node died. */
 function countSince({ groups }, name, began, test) {
@@ -254,81 +153,12 @@ export function goneAdvice(cluster, member) {
     return { title: 'Check the pod', command: 'kubectl get pods',
              text: phrase`Kubernetes normally restarts or replaces the pod. To check, run:`,
              note: phrase`A replaced pod disappears from this page after --forget-after.` };
-  if (UNRESPONSIVE[member.state])
+  if (['suspect', 'unreachable'].includes(member.state))
     return { title: 'Check that the node is running', text: whereToRun(launch, host),
              command: statusCommand(launch) };
   return { ...restartAdvice('Restart the node', launch, [], host),
            note: phrase`To remove it permanently, run: ${
              nameOf(auroraCommand(launchOf(cluster), `forget ${quoted(member.name)}`))}` };
-}
-
-/** @returns {Finding} */
-function goneNode(cluster, member) {
-  const { name, state, cause } = member;
-  const began = timeOf(member.since);
-  return {
-    kind: UNRESPONSIVE[state],
-    title: phrase`${nodeName(name)} has not responded since ${moment(began)}.`,
-    text: phrase`${cause ? `${causeText(cause)} ` : ''}${
-      peersOf(cluster, member, began)}`,
-    advice: goneAdvice(cluster, member),
-  };
-}
-
-/** @returns {Finding[]} */
-function goneNodes(cluster) {
-  /* To a node that is cut off, all others seem gone, so do not report them. */
-  if (cluster.status.cut_off) return [];
-  return Object.keys(UNRESPONSIVE).flatMap((state) => cluster.members
-    .filter((member) => member.state === state).map((member) => goneNode(cluster, member)));
-}
-
-/** @returns {Finding|null} */
-function incompatible({ status, members }) {
-  if (status.compatible && !status.too_old) return null;
-  const releases = [...new Set(members.map(({ release }) => release ?? '0.1.0'))].sort();
-  const began = lastStart(members.filter(({ state }) => state === 'alive'));
-  return {
-    kind: 'bad',
-    title: phrase`The nodes have been running incompatible releases${since(began)}.`,
-    text: phrase`They run ${listed(releases.map((release) => nameOf(release)))}. Older nodes cannot
-      read data from newer ones, and may be missing peers.`,
-    advice: { title: 'Roll back the newest nodes',
-              command: `aurora --node ${quoted(status.http)} members --all`,
-              text: phrase`Install the previous release and keep the data. To list the nodes,
-                run:` },
-  };
-}
-
-/** @returns {Finding|null} */
-function refusesClients({ status, usage }) {
-  if (!status.refused) return null;
-  return {
-    kind: 'warn',
-    title: phrase`${nodeName(status.name)} has rejected ${count(status.refused, 'request')}${
-      since(timeOf(status.refused_since))}.`,
-    text: phrase`A client has exceeded its rate limit, or the node is at capacity.`,
-    advice: { title: 'Find out why', text: phrase`Status 429 indicates a rate limit or a full
-                registry, and 503 too many connections.`,
-              command: `curl -s ${quoted(`${status.http}/metrics`)} | grep responses_total`,
-              note: usage ? phrase`The busiest clients are listed below.` : undefined },
-  };
-}
-
-/** @returns {Finding|null} */
-function tokenExpires(cluster) {
-  const time = cluster.status.token_expires_at;
-  if (!time) return null;
-  const left = Math.max(0, Math.round((timeOf(time) - Date.now()) / 1000));
-  return {
-    kind: 'warn', title: phrase`An access token that is in use expires soon.`,
-    text: phrase`In ${countdown(duration(left))}, its clients lose access, and their services stop
-      getting traffic.`,
-    advice: { title: 'Replace the token',
-              text: phrase`The event token.expiring in this node’s log names it. To list all tokens,
-                run:`,
-              command: auroraCommand(launchOf(cluster), 'token list') },
-  };
 }
 
 /* --- All is well ----------------------------------------------------------------------------- */
@@ -387,9 +217,7 @@ function well(cluster) {
 export function findings(cluster) {
   const found = [silent(cluster)];
   if (cluster.status && !cluster.failure)
-    found.push(troubled(cluster), sameName(cluster), viewsDiffer(cluster), diskFull(cluster),
-               ...goneNodes(cluster), incompatible(cluster), problemsFinding(cluster.problemList),
-               tokenExpires(cluster), refusesClients(cluster), catchesUp(cluster),
+    found.push(viewsDiffer(cluster), problemsFinding(cluster.problemList),
                incompleteFinding(cluster.problemList));
   const wrong = found.filter((finding) => finding !== null)
     .sort((a, b) => Number(b.kind === 'bad') - Number(a.kind === 'bad'));

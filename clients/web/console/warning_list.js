@@ -6,8 +6,10 @@
 import { make } from '../pages/dom.js';
 import { card, muted } from './parts.js';
 import { nameOf, nodeName, phrase, shown, someOf } from './phrase.js';
+import { repeatsProblem } from './problems.js';
 import { count, duration } from '../pages/words.js';
 
+/** @typedef {import('./problems.js').Problem} Problem */
 /** @typedef {import('./warnings.js').Member} Member */
 /** @typedef {import('./warnings.js').Warnings} Warnings */
 /** @typedef {import('./warnings.js').Warning & {key: string, names: string[], minutes: number}}
@@ -15,13 +17,15 @@ import { count, duration } from '../pages/words.js';
 
 /** Returns the warnings of these nodes, newest first. Nodes with the very same warning share an
  * item. The ages do not depend on any node's clock.
- * @param {Warnings} warnings @param {Member[]} members @returns {Sighting[]} */
-function sightingsOf(warnings, members) {
+ * @param {Warnings} warnings @param {Member[]} members
+ * @param {Problem[]} problems those that the page shows already @returns {Sighting[]} */
+function sightingsOf(warnings, members, problems) {
   /** @type {Map<string, Sighting>} */
   const found = new Map();
   for (const member of members) {
     const { at, list = [] } = warnings.of(member);
     for (const warning of list) {
+      if (repeatsProblem(problems, member.name, warning)) continue;
       const key = JSON.stringify([warning.event, warning.message, warning.fields]);
       const minutes = Math.floor(warning.age_seconds / 60 + Math.max(0, Date.now() - at) / 60000);
       const same = found.get(key) ?? { ...warning, key, names: [], minutes };
@@ -61,15 +65,17 @@ function unknownNotes(warnings, members) {
 }
 
 /** Returns true if one of these nodes has logged a warning in the last hour.
- * @param {Warnings} warnings @param {Member[]} members @returns {boolean} */
-export function hasNewWarnings(warnings, members) {
-  return sightingsOf(warnings, members).some(({ minutes }) => minutes < 60);
+ * @param {Warnings} warnings @param {Member[]} members @param {Problem[]} problems
+ * @returns {boolean} */
+export function hasNewWarnings(warnings, members, problems) {
+  return sightingsOf(warnings, members, problems).some(({ minutes }) => minutes < 60);
 }
 
 /** Creates a card with the newest warnings of these nodes.
- * @param {Warnings} warnings @param {Member[]} members @param {number} most @returns {Element} */
-export function warningsCard(warnings, members, most = Infinity) {
-  const all = sightingsOf(warnings, members);
+ * @param {Warnings} warnings @param {Member[]} members @param {number} most
+ * @param {Problem[]} problems @returns {Element} */
+export function warningsCard(warnings, members, most = Infinity, problems = []) {
+  const all = sightingsOf(warnings, members, problems);
   const items = all.slice(0, most).map((one) => warningItem(one, members.length > 1));
   const isKnown = members.some((member) => warnings.of(member).list);
   const more = all.length - items.length;

@@ -14,6 +14,7 @@
 #include "node/observability/api_v1_status.h"
 #include "node/registry/api/api_answer.h"
 #include "node/system/clock.h"
+#include "node/system/symptoms.h"
 
 /* Maximum number of waiting requests. `aurora` sends up to 64 at once. */
 #define REPORTS_MAX 256
@@ -51,7 +52,7 @@ struct node_reports {
     size_t count;
     uint64_t last_number;
     /* The current round of clock queries, whose request number is clocks_asked_ms. */
-    uint64_t clocks_asked_ms, clocks_due_ms, clocks_latest_ms;
+    uint64_t clocks_asked_ms, clocks_due_ms, clocks_earliest_ms, clocks_latest_ms;
     size_t clocks_missing;
 };
 
@@ -172,6 +173,7 @@ uint64_t node_reports_query_clocks(struct api *api)
         return UINT64_MAX;
     reports->clocks_asked_ms = now_ms;
     reports->clocks_due_ms = now_ms + TOKEN_CLOCK_QUERY_MS;
+    reports->clocks_earliest_ms = UINT64_MAX;
     reports->clocks_latest_ms = 0;
     reports->clocks_missing = count;
     for (size_t i = 0; i < count; i++)
@@ -180,13 +182,32 @@ uint64_t node_reports_query_clocks(struct api *api)
     return TOKEN_CLOCK_QUERY_MS;
 }
 
-/* A clock counts as read when the query was sent, so that a late response extends no token. */
-static void clocks_on_response(struct node_reports *reports, uint64_t wall_ms)
+/* Returns by how much this node's clock is certainly ahead of all that it has queried, or behind
+ * them. They were read at some time between the query and now. */
+static int64_t clocks_own_lead_ms(const struct api *api)
 {
+    const struct node_reports *reports = api->node_reports;
+    int64_t now_ms = (int64_t)(api->http.wall_us / 1000);
+    int64_t asked_ms = now_ms - (int64_t)(api->http.now_ms - reports->clocks_asked_ms);
+    int64_t least_ms = asked_ms - (int64_t)reports->clocks_latest_ms;
+    int64_t most_ms = now_ms - (int64_t)reports->clocks_earliest_ms;
+
+    return least_ms > 0 ? least_ms : most_ms < 0 ? most_ms : 0;
+}
+
+/* A clock counts as read when the query was sent, so that a late response extends no token. */
+static void clocks_on_response(struct api *api, uint64_t wall_ms)
+{
+    struct node_reports *reports = api->node_reports;
+
+    if (wall_ms < reports->clocks_earliest_ms)
+        reports->clocks_earliest_ms = wall_ms;
     if (wall_ms > reports->clocks_latest_ms)
         reports->clocks_latest_ms = wall_ms;
-    if (--reports->clocks_missing == 0)
-        token_clock_set(reports->clocks_asked_ms, reports->clocks_latest_ms);
+    if (--reports->clocks_missing != 0)
+        return;
+    token_clock_set(reports->clocks_asked_ms, reports->clocks_latest_ms);
+    symptoms_note_clock(clocks_own_lead_ms(api), api->http.now_ms);
 }
 
 /* --- Answering the client --- */
@@ -259,7 +280,7 @@ void node_reports_on_note(struct api *api, uint64_t node, struct span text)
         return;
     }
     if (number == api->node_reports->clocks_asked_ms && content.len >= NUMBER_BYTES)
-        clocks_on_response(api->node_reports, number_from_bytes(content.data) / 1000);
+        clocks_on_response(api, number_from_bytes(content.data) / 1000);
     LIST_FOREACH(request, &api->node_reports->waiting, all) {
         if (request->number == number && request->node == node) {
             request_on_answer(api, request, text.data[1], content);

@@ -11,6 +11,7 @@
 
 struct connect_hooks;
 struct loop;
+struct node_problems;
 
 /* Lets an add-on postpone some events of the gossip core, while others overtake them. */
 struct event_delay {
@@ -75,6 +76,7 @@ struct addon {
     void (*on_time)(struct api *); /* twice a second, while clients are connected */
     void (*publish)(struct api *); /* updates the metrics */
     void (*put_usage)(const struct api *, struct json_writer *); /* adds members to /v1/usage */
+    void (*find_problems)(struct api *, struct node_problems *); /* on the first thread */
 
     /* The phases of a shutdown: accept nothing new, give up unfinished work, and respond with 503
      * to all requests that still wait. */

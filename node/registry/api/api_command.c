@@ -12,6 +12,7 @@
 #include "node/registry/api/overload.h"
 #include "node/registry/api/presync_request.h"
 #include "node/registry/api/visitor.h"
+#include "node/system/symptoms.h"
 
 #define TEXT_MAX_BYTES 160
 /* After the first sync, this many of the requests waiting for it are answered per step, which takes
@@ -22,6 +23,7 @@
 
 static void answer_busy(struct api *api, struct http_exchange *exchange)
 {
+    symptoms_note_refusal(SHARED_LIMIT_REQUESTS);
     api_error(api, exchange, 503, "this node is overloaded or stopping; try again");
 }
 
@@ -307,6 +309,17 @@ static void answer_unsaved_registration(struct api *api, struct http_exchange *e
         (struct api_answer){.status = refusal->status, .retry_after_s = refusal->retry_after_s});
 }
 
+static void note_shared_limit(enum gossip_result result)
+{
+    switch (result) {
+    case RESULT_BUSY: symptoms_note_refusal(SHARED_LIMIT_REQUESTS); break;
+    case RESULT_QUOTA_HOME: symptoms_note_refusal(SHARED_LIMIT_NODE_PEERS); break;
+    case RESULT_QUOTA_CLUSTER: symptoms_note_refusal(SHARED_LIMIT_CLUSTER_PEERS); break;
+    case RESULT_QUOTA_LARGE: symptoms_note_refusal(SHARED_LIMIT_METADATA); break;
+    default: break;
+    }
+}
+
 static void answer_refusal(struct api *api, struct http_exchange *exchange,
                            const struct gossip_reply *reply)
 {
@@ -317,6 +330,7 @@ static void answer_refusal(struct api *api, struct http_exchange *exchange,
     char text[TEXT_MAX_BYTES];
 
     assert(refusal.status >= 400);
+    note_shared_limit(result);
     if (result == RESULT_NOT_SAVED && pending_of(exchange)->route == ROUTE_V1_REGISTER) {
         answer_unsaved_registration(api, exchange);
         return;

@@ -106,3 +106,11 @@ def test_token_expires_when_all_clocks_are_corrected(start):
     for node in nodes:
         set_ahead(node, AHEAD_S)
     wait_status(nodes[0], expired, 401)
+
+
+@pytest.mark.parametrize(("behind_s", "words"), [((20, 0, 0), "behind"), ((0, 20, 20), "ahead of")])
+def test_only_the_node_with_the_wrong_clock_lists_it_as_a_problem(start, behind_s, words):
+    own, other, _ = start(*behind_s)
+    wait_until(lambda: f"seconds {words}" in own.get("/v1/problems").text, TIMEOUT_S, "listed")
+    assert other.get(f"/v1/members/{own.name}/report").ok
+    assert other.get("/v1/problems").json()["problems"] == []

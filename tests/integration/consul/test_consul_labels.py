@@ -10,6 +10,7 @@ from typing import Any, Dict, List, Tuple
 import pytest
 
 from harness import Cluster, Node, wait_until
+from problem_list import wait_problems
 from test_consul_routes import Query, add, index_of, report
 
 pytestmark = pytest.mark.uses_addons
@@ -85,6 +86,16 @@ def test_second_definition_of_a_router_is_rejected_with_one_warning(node: Node) 
     assert node.stop() == 0
     (line,) = node.said("consul.name_conflict")
     assert all(text in line for text in ("blog-2", "Traefik.HTTP.Routers.shop.rule", "shop-1"))
+
+
+def test_container_without_routes_is_a_problem_until_it_gets_them(node: Node) -> None:
+    container(node, "shop-1", "shop", 1, {RULE: "shop"})
+    container(node, "blog-1", "blog", 2, {RULE: "copied"})
+    assert labels_of(node, "blog") == {"blog-1": DISABLED}
+    wait_problems(node, f"{node.name} routes-refused")
+    assert "blog-1: a name in its labels belongs to shop-1" in node.get("/v1/problems").text
+    assert node.session.delete(node.url("/v1/peers/shop-1"), timeout=5).ok
+    wait_problems(node)
 
 
 def test_name_that_traefik_derives_from_the_service_counts(node: Node) -> None:

@@ -191,6 +191,7 @@ def test_no_router_gets_between_a_default_rule_and_its_guard(guided: Node) -> No
         closed = {"middlewares": "gone@file", "entrypoints": "outer"}
         compose(guided, "p-web", 1, routers(closed=closed, public=public))
         assert (labels_of(guided, "p-web")["p-web"] == DISABLED) == is_refused, public
+        assert ("could bypass a login" in guided.get("/v1/problems").text) == is_refused, public
     assert guided.stop() == 0 and len(guided.said("consul.router_unguarded")) == 1
 
 

@@ -63,6 +63,7 @@ def test_held_copy_of_an_earlier_run_returns_with_a_second_node(
     node, said = load("returned_alone")
     with situations.listen_as_server():
         assert node.start().wait_converged(TIMEOUT_S).peers() == {}
+        assert "copies-held" in node.get("/v1/problems").text
         assert node.stop() == 0
         cluster.add("new", seeds=[node.start()], prefix=node.prefix)
         cluster.wait_everywhere(lambda each: said["peer_id"] in each.peers(health="healthy"),

@@ -14,6 +14,9 @@ async function says(page, text) {
 
 const problemsOf = (page) => page.getByRole('region', { name: 'Problems' });
 
+/** Waits until the table of problems has this row. */
+const lists = (page, name) => problemsOf(page).getByRole('row', { name }).waitFor();
+
 /** Waits until `knows` is true for the node's status and members. Then checks that the very next
  * poll makes the page say `pattern`. Counting polls works on a busy machine, where measuring time
  * does not. cluster.test.mjs checks that the page polls once a second. */
@@ -99,8 +102,7 @@ export async function the_console_names_two_nodes_with_one_name(visit) {
   const { members } = await (await fetch(`${visit.nodes.same}/v1/members`)).json();
   for (const { http } of members) visit.allowHost(http);
   const page = await visit.console('same');
-  await says(page, /^2 nodes have shared the name same since \d\d:\d\d\.$/);
-  await page.getByText('Rename the newest node').waitFor();
+  await lists(page, /^node same warning duplicate name .* unique --name/);
   await post(visit, 'same', 'lamp');
   await page.getByRole('link', { name: 'Nodes' }).click();
   await page.getByText('(duplicate name)').nth(1).waitFor();
@@ -114,7 +116,12 @@ export async function the_console_names_a_full_disk_until_there_is_room(visit) {
   /* Block n0, so that the page can learn of the full disk only from n1. */
   await page.route(`${visit.nodes.n0}/**`, (route) => route.abort());
   await page.reload();
-  await says(page, /^n0 has been unable to write to disk since \d\d:\d\d\.$/);
+  await lists(page, /^node n0 warning cannot write to disk/);
+  await page.getByRole('link', { name: 'Nodes', exact: true }).click();
+  await page.getByText('store.write_failed').waitFor();
+  await page.getByRole('link', { name: 'Overview' }).click();
+  await says(page, 'The cluster has 1 warning.');
+  assert.equal(await page.getByText('store.write_failed').count(), 0);
   await visit.mend('n0');
   await says(page, 'The cluster is healthy.');
 }
@@ -185,7 +192,7 @@ export async function the_console_names_each_trouble_at_its_next_poll(visit) {
   visit.mayFail = true; /* a node answers some requests with 503 until it has caught up */
   const page = await visit.console('n2');
   const saysNext = (knows, pattern) => saysAtNextPoll(visit, page, knows, pattern);
-  await says(page, /^n2 has been catching up since \d\d:\d\d\.$/);
+  await page.locator('.verdict').getByText('The list of problems is incomplete.').waitFor();
   const demo = await visit.console('n2', '#try');
   await demo.getByText('n2 is still catching up, so some peers may be missing.').waitFor();
   await demo.close();
@@ -194,10 +201,9 @@ export async function the_console_names_each_trouble_at_its_next_poll(visit) {
   await page.getByText('3 nodes are in sync. No peers are registered.').waitFor();
 
   await visit.freeze('n0');
-  await saysNext(firstIs('suspect'), /n0 has not responded since \d\d:\d\d\.\s?It will be decl/);
   await visit.freeze('n1');
-  await saysNext((status) => status.cut_off,
-                 /n2 has been cut off from the cluster since \d\d:\d\d\./);
+  await saysNext((status) => status.cut_off, /The cluster has 1 warning\./);
+  await lists(page, /^node n2 warning disconnected .* is cut off/);
   await page.getByRole('link', { name: 'Nodes' }).click();
   await page.getByRole('row', { name: /^n1 (unreachable|suspect)/ }).waitFor();
   await page.getByRole('link', { name: 'Overview' }).click();
@@ -206,21 +212,19 @@ export async function the_console_names_each_trouble_at_its_next_poll(visit) {
   await says(page, 'The cluster is healthy.');
 
   await visit.until(async () => (await post(visit, 'n2', 'eager')).status === 429, 'a refusal');
-  const refusal = /n2 has rejected 1 request since \d\d:\d\d\./;
-  await saysNext(() => true, refusal);
+  await saysNext(() => true, /The cluster is healthy\./); /* that was one client's own limit */
   await page.getByRole('button', { name: '1 week' }).click();
   await page.getByText('per 1 h', { exact: true }).waitFor();
-  await saysNext(() => true, refusal);
   await showsThePast(page);
 
   await visit.freeze('n2');
   await says(page, /^n2 has not responded since \d\d:\d\d\.$/);
   await visit.thaw('n2');
-  await page.locator('.verdict').getByText(refusal).waitFor();
+  await says(page, 'The cluster is healthy.');
 
   await visit.addLaterRelease();
-  await saysNext((status) => status.too_old,
-                 /incompatible releases since \d\d:\d\d\.\s?They run [\d.]+ and 9\.0\.0\./);
+  await saysNext((status) => status.too_old, /The cluster has \d warning/);
+  await lists(page, /^node n2 warning incompatible releases/);
 }
 
 /* --- Looking things up ----------------------------------------------------------------------- */

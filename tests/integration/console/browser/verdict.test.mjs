@@ -5,6 +5,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { toldLately } from '../../../../clients/web/console/happened.js';
 import { plain } from '../../../../clients/web/console/phrase.js';
+import { repeatsProblem } from '../../../../clients/web/console/problems.js';
 import { agreement, findings, goneAdvice,
          peersOf } from '../../../../clients/web/console/verdict.js';
 
@@ -53,24 +54,28 @@ test('a_healthy_cluster_has_nothing_to_do', () => {
 
 test('the_gravest_comes_first', () => {
   const cluster = clusterWith({
-    status: { storage: 'failing', compatible: false, converged: false, refused: 1207,
-              trouble: { name: 'unheard', text: 'nobody hears it. Look at it' } },
-    members: [member('red'), member('blue'), member('blue'),
-              member('green', { state: 'unreachable' })],
+    problemList: { problems: [], warnings: 1, complete: false },
     differing: [{ id: 'blue-id', since: Date.parse(TIME) }],
   });
-  const kinds = [/^red has been unreachable from the/, /^2 nodes have shared the name blue/,
-                 /^red and blue have listed different peers/, /^red cannot write to disk/,
-                 /^green has not responded/, /^The nodes have been running incompatible .* since /,
-                 /^red has rejected 1,207 requests/, /^red has been catching up/];
+  const kinds = [/^red and blue have listed different peers/, /1 warning/, /is incomplete/];
   const said = titles(cluster);
   assert.equal(said.length, kinds.length);
   kinds.forEach((kind, at) => assert.match(said[at], kind));
 });
 
-test('expiring_token_is_a_warning', () => {
-  assert.deepEqual(titles(clusterWith({ status: { token_expires_at: TIME } })),
-                   ['An access token that is in use expires soon.']);
+test('a_log_line_repeats_only_a_problem_with_the_same_subject', () => {
+  const problems = /** @type {any} */ ([{ kind: 'node', name: 'red', status: 'disk-failing' },
+                                        { kind: 'node', name: 'green', status: 'dead' },
+                                        { kind: 'node', name: 'red', status: 'token-ends' },
+                                        { kind: 'service', name: 'web', status: 'down' }]);
+  const repeats = (node, event, fields = {}) => (
+    repeatsProblem(problems, node, /** @type {any} */ ({ event, fields })));
+  assert.ok(repeats('red', 'store.write_failed') && !repeats('blue', 'store.write_failed'));
+  assert.ok(repeats('blue', 'token.expiring') && !repeats('red', 'packet.forged'));
+  assert.ok(repeats('red', 'member.dead', { name: 'green' }));
+  assert.ok(!repeats('red', 'member.dead', { name: 'blue' }));
+  assert.ok(repeats('red', 'service.problem', { service: 'web' }));
+  assert.ok(!repeats('red', 'service.problem', { service: 'db' }));
 });
 
 test('all_is_well_since_the_last_trouble_ended', () => {
@@ -79,15 +84,6 @@ test('all_is_well_since_the_last_trouble_ended', () => {
                   at('20', 'member.alive', 'blue'), at('30', 'node.joined', 'new')];
   assert.match(textOf(clusterWith({ events, lacksEvents: false })), / 0?4:20\.$/);
   assert.match(textOf(clusterWith({ lacksEvents: false })), / 0?3:07\.$/);
-});
-
-test('each_node_says_for_itself_that_its_disk_is_full', () => {
-  const event = { time: TIME, event: 'store.write_failed', node: 'blue' };
-  const full = member('blue', { storage: 'failing' });
-  const cluster = clusterWith({ members: [full, member('red')], events: [event] });
-  assert.match(titles(cluster)[0], /^blue has been unable to write to disk since /);
-  const others = new Map([['blue-id', { storage: 'failing' }]]);
-  assert.equal(titles(clusterWith({ others }))[0], 'blue cannot write to disk.', '1.2.0');
 });
 
 test('a_silent_node_has_nothing_else_to_say', () => {
@@ -135,19 +131,6 @@ test('a_grave_event_that_repeats_does_not_push_out_the_death_of_a_node', () => {
   assert.equal(plain(said.at(-1).title), 'blue was declared dead');
 });
 
-test('a_node_that_catches_up_says_how_far_it_is', () => {
-  const homes = [home('red', { version: 1200, behind_by: 308 })];
-  assert.match(textOf(clusterWith({ status: { converged: false, homes } })),
-               /^It has received 1,200 of 1,508 changes\./);
-});
-
-test('while_cut_off_no_other_node_is_blamed', () => {
-  const trouble = { name: 'cut-off', text: 'this node is cut off. Look at the network' };
-  const members = [member('red'), member('blue', { state: 'unreachable' })];
-  const cluster = clusterWith({ status: { cut_off: true, trouble }, members });
-  assert.equal(titles(cluster).length, 1);
-});
-
 /* --- Services -------------------------------------------------------------------------------- */
 
 test('the_cluster_is_healthy_only_if_its_list_of_problems_is_complete_and_empty', () => {
@@ -168,18 +151,16 @@ test('unhealthy_peers_that_harm_no_service_are_mentioned', () => {
 /* --- Commands -------------------------------------------------------------------------------- */
 
 test('commands_match_how_the_node_was_started', () => {
-  const members = [member('red'), member('blue', { storage: 'failing' })];
-  for (const [launch, restart, disk] of [
-    [{ supervisor: 'systemd' }, 'sudo systemctl restart aurora', 'df -h'],
+  for (const [launch, restart] of [
+    [{ supervisor: 'systemd' }, 'sudo systemctl restart aurora'],
     [{ supervisor: 'systemd', unit: 'mine.service', user_unit: true, data: '/srv/my data' },
-     'systemctl --user restart mine', "df -h '/srv/my data'"],
-    [{ supervisor: 'podman' }, 'podman restart CONTAINER', 'podman system df -v'],
-    [{ supervisor: 'kubernetes' }, 'kubectl get pods', 'kubectl get pvc'],
-    [{ supervisor: 'manual', data: '/srv/a' }, undefined, 'df -h /srv/a'],
+     'systemctl --user restart mine'],
+    [{ supervisor: 'podman' }, 'podman restart CONTAINER'],
+    [{ supervisor: 'kubernetes' }, 'kubectl get pods'],
+    [{ supervisor: 'manual', data: '/srv/a' }, undefined],
   ]) {
-    const cluster = clusterWith({ members, launches: new Map([['blue-id', launch]]) });
+    const cluster = clusterWith({ launches: new Map([['blue-id', launch]]) });
     assert.equal(goneAdvice(cluster, member('blue', { state: 'dead' })).command, restart);
-    assert.equal(findings(cluster)[0].advice.command, disk);
   }
 });
 

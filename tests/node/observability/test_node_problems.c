@@ -1,0 +1,205 @@
+// SPDX-License-Identifier: Apache-2.0
+/* test_node_problems.c - when each of a node's problems begins and ends */
+#include <criterion/criterion.h>
+#include <stdlib.h>
+
+#include "node/registry/access/token_expiry.h"
+#include "node/system/symptoms.h"
+
+#include "tests/node/asking.h"
+
+static struct gossip_status core = {.synced = true, .converged = true, .epoch = STAGE_EPOCH};
+static const struct addr other_addr = {ADDR_IPV4, {192, 0, 2, 2}, 4747};
+
+TestSuite(node_problems, .init = stage_begin, .fini = stage_end);
+
+static void status_send(void)
+{
+    struct gossip_status *status = malloc(sizeof *status);
+
+    *status = core;
+    stage_event(stage, (struct gossip_event){.kind = GOSSIP_EVENT_STATUS, .status = status});
+}
+
+/* Lets time pass, and returns the problems' names and statuses as "n1 refusing;n2 dead;". */
+static const char *listed_after(unsigned seconds)
+{
+    static char text[256];
+    const json_t *each;
+    size_t i, len = 0;
+
+    for (status_send(); seconds > 0; seconds--) {
+        stage_wait(stage, 1000);
+        status_send();
+    }
+    const json_t *response = ask_json("GET", "/v1/problems", NULL);
+    cr_assert(json_has(response, "{\"critical\":0}"));
+    text[0] = '\0';
+    json_array_foreach(json_object_get(response, "problems"), i, each)
+        len += (size_t)snprintf(text + len, sizeof text - len, "%s %s;",
+                                json_string_value(json_object_get(each, "name")),
+                                json_string_value(json_object_get(each, "status")));
+    return text;
+}
+
+#define assert_listed_after(seconds, expected)                  \
+    do {                                                        \
+        const char *listed = listed_after(seconds);             \
+        cr_assert_str_eq(listed, expected, "got '%s'", listed); \
+    } while (0)
+
+static void other_set(enum member_state state)
+{
+    struct gossip_event event = {
+        .kind = GOSSIP_EVENT_MEMBER,
+        .member = {.tag = STAGE_OTHER, .epoch = STAGE_EPOCH, .state = state, .addr = other_addr}};
+
+    stage_event(stage, event);
+}
+
+Test(node_problems, unreachable_member_fails_the_status_after_five_minutes_with_warnings)
+{
+    other_set(MEMBER_UNREACHABLE);
+    assert_listed_after(299, "n2 unreachable;");
+    cr_assert(answers("GET", "/v1/problems?warnings=true", NULL, 200, ""));
+    assert_listed_after(1, "n2 unreachable;");
+    cr_assert(answers("GET", "/v1/problems?warnings=true", NULL, 503, ""));
+    cr_assert(answers("GET", "/v1/problems", NULL, 200, ""));
+    other_set(MEMBER_ALIVE);
+    assert_listed_after(0, "");
+}
+
+Test(node_problems, node_that_is_cut_off_blames_no_other)
+{
+    other_set(MEMBER_UNREACHABLE);
+    core.cut_off = true;
+    core.converged = false;
+    assert_listed_after(130, "n1 disconnected;");
+}
+
+Test(node_problems, catching_up_is_tolerated_for_two_minutes_each_time)
+{
+    for (int round = 0; round < 2; round++) {
+        core.converged = false;
+        assert_listed_after(119, "");
+        assert_listed_after(1, "n1 out-of-sync;");
+        core.converged = true;
+        assert_listed_after(0, "");
+    }
+}
+
+Test(node_problems, diverged_log_is_listed_after_two_minutes)
+{
+    struct gossip_event event = {
+        .kind = GOSSIP_EVENT_LOG,
+        .log = {.tag = STAGE_OTHER, .epoch = STAGE_EPOCH, .state = LOG_DIVERGED}};
+
+    stage_event(stage, event);
+    assert_listed_after(119, "");
+    assert_listed_after(1, "n1 diverged;");
+    event.log.state = LOG_BEHIND;
+    stage_event(stage, event);
+    assert_listed_after(0, "");
+}
+
+Test(node_problems, compatible_releases_may_differ_for_three_days)
+{
+    stage_member(stage, STAGE_OTHER, "n2", "99.0.0");
+    assert_listed_after(0, "");
+    stage->mono_ms += (3 * 86400 - 60) * 1000;
+    assert_listed_after(59, "");
+    assert_listed_after(1, "n1 mixed-releases;");
+    core.version_needed = PROTOCOL_VERSION + 1;
+    assert_listed_after(0, "n1 incompatible;");
+}
+
+Test(node_problems, name_is_a_duplicate_while_both_nodes_are_alive)
+{
+    stage_member(stage, STAGE_OTHER, "n1", "1.8.0");
+    assert_listed_after(0, "n1 duplicate-name;");
+    other_set(MEMBER_SUSPECT);
+    assert_listed_after(0, "");
+}
+
+Test(node_problems, unknown_key_counts_only_from_a_member_until_it_rejoins_or_stops)
+{
+    other_set(MEMBER_SUSPECT);
+    for (uint16_t port = 5000; port < 9000; port++)
+        symptoms_note_unknown_key(&(struct addr){ADDR_IPV4, {192, 0, 2, 2}, port}, stage->mono_ms);
+    assert_listed_after(0, "");
+    symptoms_note_unknown_key(&other_addr, stage->mono_ms);
+    assert_listed_after(179, "n2 wrong-key;");
+    assert_listed_after(1, "");
+    symptoms_note_unknown_key(&other_addr, stage->mono_ms);
+    assert_listed_after(1, "n2 wrong-key;");
+    other_set(MEMBER_ALIVE);
+    assert_listed_after(0, "");
+}
+
+Test(node_problems, held_copies_and_many_deletions_are_listed)
+{
+    core.copies_held = 1;
+    core.deletions_held = 1599999;
+    assert_listed_after(0, "n1 copies-held;");
+    core.copies_held = 0;
+    core.deletions_held = 1600000;
+    assert_listed_after(0, "n1 deletions-near-limit;");
+    core.deletions_held = 1400000;
+    assert_listed_after(0, "n1 deletions-near-limit;");
+    core.deletions_held--;
+    assert_listed_after(0, "");
+}
+
+Test(node_problems, token_is_listed_while_it_is_used)
+{
+    uint64_t now_s = stage->wall_ms / 1000;
+    struct claims claims = {.id = "a", .made_s = now_s - 29 * 86400, .ends_s = now_s + 86400};
+
+    token_expiry_note(&claims, TOKEN_OF_SERVICE, now_s);
+    assert_listed_after(0, "n1 token-ends;");
+    assert_listed_after(60, "");
+}
+
+Test(node_problems, clock_may_be_five_seconds_off)
+{
+    symptoms_note_clock(5000, stage->mono_ms);
+    assert_listed_after(0, "");
+    symptoms_note_clock(-5001, stage->mono_ms);
+    assert_listed_after(59, "n1 clock-apart;");
+    assert_listed_after(1, "");
+}
+
+static void registrations_refuse(unsigned count, enum gossip_result result)
+{
+    while (count-- > 0) {
+        struct http_conn *conn =
+            conn_told("POST /register HTTP/1.1\r\nHost: localhost\r\nContent-Length: 24\r\n\r\n"
+                      "{\"peer_id\":\"a\",\"port\":1}");
+
+        stage_reply(stage, result, NULL);
+        cr_assert(hears(conn, 429, "quota"));
+        stage_disconnect(conn);
+    }
+}
+
+Test(node_problems, only_frequent_refusals_by_a_shared_limit_are_listed)
+{
+    registrations_refuse(19, RESULT_QUOTA_VISITOR);
+    registrations_refuse(18, RESULT_QUOTA_HOME);
+    assert_listed_after(180, "");
+    registrations_refuse(18, RESULT_QUOTA_HOME);
+    assert_listed_after(10, "");
+    registrations_refuse(1, RESULT_QUOTA_HOME);
+    assert_listed_after(59, "n1 refusing;");
+    assert_listed_after(1, "");
+}
+
+Test(node_problems, limit_of_connections_per_address_is_no_problem)
+{
+    for (int i = 0; i < 19; i++)
+        http_team_log_refusal(OVER_ADDRESS, &other_addr, stage->mono_ms);
+    assert_listed_after(0, "");
+    for (int i = 0; i < 19; i++)
+        http_team_log_refusal(OVER_ALL, &other_addr, stage->mono_ms);
+    assert_listed_after(0, "n1 refusing;");
+}
