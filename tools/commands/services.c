@@ -319,8 +319,10 @@ static void service_print(const struct request *request, const json_t *service)
     if (count_of(service, "missing") == 0)
         return;
     putchar('\n');
-    output_tell("Start or repair its instances. To change the number, run `aurora services "
-                "--expect %s=COUNT`.",
+    output_tell("%s. To change the number, run `aurora services --expect %s=COUNT`.",
+                count_of(service, "maintenance") > 0
+                    ? "If the maintenance is over, end it with `aurora maintenance`"
+                    : "Start or repair its instances",
                 quoted);
     if (strcmp(json_text_in(service, "status"), "absent") == 0)
         output_tell("If it is no longer needed, run `aurora services --retire %s`.", quoted);

@@ -10,9 +10,7 @@ static const struct down_reason reasons[] = {
                            "expired"},
     [PEER_DOWN_DEREGISTERED] = {"left", "was deregistered by its client", "deregistered"},
     [PEER_DOWN_MOVED] = {"moved", "moved: it has a newer registration at another node", "moved"},
-    [PEER_DOWN_ORPHAN_GRACE] =
-        {"home-dead", "hidden: its home node has been down for longer than the grace period",
-         "orphan_grace"},
+    [PEER_DOWN_ORPHAN_GRACE] = {"home-dead", "its node went down", "orphan_grace"},
     [PEER_DOWN_SWEPT] = {"swept", "swept: its home node no longer has its record", "swept"},
 };
 

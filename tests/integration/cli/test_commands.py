@@ -86,7 +86,7 @@ def test_problems_are_listed_and_set_the_exit_status(pair):
     assert (text.returncode, as_json.returncode, text.stderr) == (8, 8, "")
     assert "disk full" in text.stdout and f"machine  {other.name}" in text.stdout
     assert json.loads(as_json.stdout)["problems"][0]["status"] == "down"
-    job = manual.example("problems-cron").split(" root ")[1]
+    job = manual.example("problems-cron").split(" root ")[1].splitlines()[0]
     for options, mailed in (("", False), ("--for 0", True)):
         define = f'aurora() {{ "$0" --data "{node.data}" "$@" {options}; }}'
         assert bool(harness.ended("sh", "-c", f"{define}; {job}", AURORA).stdout) == mailed

@@ -106,3 +106,39 @@ def test_template_warns_about_the_lease_key_of_a_service(tmp_path: pathlib.Path)
         host.install_like_the_packages()
         host.sh(f"mkdir -p {os.path.dirname(key)}; touch {key}")
         assert key in host.sh("aurora reset --template --yes 2>&1")
+
+
+def test_unit_keeps_restarting_a_server_that_exits(tmp_path: pathlib.Path) -> None:
+    with connected_hosts(tmp_path, 1) as (host,):
+        host.install_like_the_packages()
+        unit = UNIT.replace("/srv/web/server", "false")
+        (host.folder / "etc/systemd/system/web@.service").write_text(unit)
+        host.sh("systemctl start --no-block web@8080")
+        wait_until(lambda: int(unit_property(host, 8080, "NRestarts")) > 5, 60,
+                   "more restarts than systemd allows by default")
+
+
+def test_database_unit_reports_a_missing_primary(tmp_path: pathlib.Path) -> None:
+    """A script stands in for psql. test_run_checks.py runs the check against PostgreSQL."""
+    with connected_hosts(tmp_path, 1) as (host,):
+        host.install_like_the_packages()
+        etc = host.folder / "etc"
+        (etc / "systemd/system/db-role@.service").write_text(
+            manual.example("postgresql-unit", "systemd"))
+        (etc / "pg-role").write_text(manual.blocks("postgresql-check")[0].text)
+        (etc / "psql").write_text("#!/bin/sh\ncat /etc/role\n")
+        (etc / "role").write_text("primary")
+        host.sh("systemd-sysusers --inline 'u postgres - - /var/lib/postgresql' && "
+                "install -d -o postgres /var/lib/postgresql && "
+                "install -D /etc/psql /usr/local/bin/psql")
+        host.sh("set -e; cd /etc\n" + manual.example("postgresql-unit", "sh").replace("sudo ", ""))
+
+        def critical_as(role: str) -> list[str]:
+            (etc / "role").write_text(role)
+            wait_until(lambda: {*re.findall("primary|replica", host.sh("aurora peers"))} == {role},
+                       60, f"only the {role} is listed")
+            problems = json.loads(host.sh("aurora problems --json"))["problems"]
+            return [each["name"] for each in problems if each["severity"] == "critical"]
+
+        assert critical_as("primary") == []
+        assert critical_as("replica") == ["primary"]
