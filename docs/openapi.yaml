@@ -2360,6 +2360,7 @@ components:
         cause: {type: string, nullable: true, description:
             "The reason why this node cannot reach the member, if it is known"}
         disabled: {type: array, items: {type: string}, description: The add-ons that are turned off on the member}
+        ephemeral: {type: boolean, description: Present if the node runs with `--ephemeral on`}
         maintenance: {type: boolean, description: Present while the node's machine is in maintenance}
         maintenance_reason: {type: string}
         storage:

@@ -57,6 +57,7 @@ void gossip_config_defaults(struct gossip_config *config)
     config->join_alone_ms = JOIN_ALONE_MS;
     config->has_seed_names = false;
     config->forget_after_s = 0;
+    config->is_ephemeral = false;
     config->forward_timeout_ms = FORWARD_TIMEOUT_MS;
     config->check_places = 0;
     config->trial_places = TRIAL_PLACES;

@@ -21,8 +21,9 @@ groups:
           summary: "Service {{ $labels.archetype }} is expected, but has no working instance"
           runbook_url: docs/operate/alerts.md#auroraserviceabsent
       # AuroraMemberDead covers nodes that have failed.
+      # Ephemeral nodes may go. Releases up to 1.8.0 report only aurora_members.
       - alert: AuroraMemberLeft
-        expr: max by (job) (aurora_members{state="left"}) > 0
+        expr: max by (job) (aurora_permanent_members{state="left"} or aurora_members{state="left"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:

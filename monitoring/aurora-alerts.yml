@@ -16,8 +16,9 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} cannot be scraped: it is down, unreachable, or rejecting requests"
           runbook_url: docs/operate/alerts.md#auroranodegone
+      # Ephemeral nodes may go. Releases up to 1.8.0 report only aurora_members.
       - alert: AuroraMemberDead
-        expr: max by (job) (aurora_members{state="dead"}) > 0
+        expr: max by (job) (aurora_permanent_members{state="dead"} or aurora_members{state="dead"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:

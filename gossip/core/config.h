@@ -76,6 +76,8 @@ struct gossip_config {
     /* How soon the other members may forget this node after it has left or died, or 0 for
      * old_member_forget_ms. */
     uint32_t forget_after_s;
+    /* The host is short-lived, so its departure is no problem. Only announced. */
+    bool is_ephemeral;
     const struct detector_variant *variant; /* only the simulator changes it (inspect.h) */
     enum relay_mode relay;
     /* Clients on a network need no token at this node. Only announced, for warnings. */

@@ -110,6 +110,7 @@ struct alive {
     bool is_in_maintenance;  /* the node's whole machine is (machine.h) */
     struct span maintenance_reason;
     uint64_t stopped_wall_ms; /* when a restarted node stopped (restore_rule.h), or 0 */
+    bool is_ephemeral;        /* see gossip_config.is_ephemeral */
 };
 
 /* A statement that a node is leaving the cluster. Encoded as [2, tag, epoch, incarnation]. */

@@ -191,6 +191,7 @@ static void read_versions(struct body *body, struct alive *alive)
         body->unknown > 5 && !cursor_nil(&next) && read_reason(&next, &alive->maintenance_reason);
     uint64_t stopped_wall_ms = body->unknown > 6 ? cursor_uint(&next) : 0;
     alive->stopped_wall_ms = next.is_bad ? 0 : stopped_wall_ms;
+    alive->is_ephemeral = body->unknown > 7 && cursor_uint(&next) == 1 && !next.is_bad;
 }
 
 bool statement_read_alive(struct span bytes, struct alive *alive)

@@ -51,6 +51,7 @@ static void configure_gossip(struct daemon *daemon, struct gossip_config *out)
     out->seed_count = seeds_addresses(&daemon->joining.seeds, out->seeds);
     out->has_seed_names = seeds_have_names(&daemon->joining.seeds);
     out->forget_after_s = config_forget_after_s(config);
+    out->is_ephemeral = config->is_ephemeral;
     out->orphan_grace_ms = config->orphan_grace_ms;
     out->grace_follows_ttl = !config->is_grace_fixed;
     out->probe_interval_ms = config->probe_interval_ms;

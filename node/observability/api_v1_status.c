@@ -121,6 +121,8 @@ static void member_put(struct api *api, struct json_writer *json, const struct v
     writer_put_bool(json, "self", member->is_self);
     writer_put_string(json, "cause", member_cause(api, member));
     writer_put_string(json, "storage", member->alive.disk == DISK_FAILING ? "failing" : NULL);
+    if (member->alive.is_ephemeral)
+        writer_put_bool(json, "ephemeral", true);
     if (member->alive.is_in_maintenance) {
         writer_put_bool(json, "maintenance", true);
         writer_put_text(json, "maintenance_reason", member->alive.maintenance_reason);

@@ -6,7 +6,8 @@
 
 #include "base/shell.h"
 
-/* A member that has died or left is a problem until it returns or is removed. */
+/* A member that has died or left is a problem until it returns or is removed. An ephemeral one is
+ * expected to go, and only its services can have problems. */
 static void find_departure(const struct view_member *member, bool owns_name,
                            struct node_problems *list)
 {
@@ -14,7 +15,7 @@ static void find_departure(const struct view_member *member, bool owns_name,
     struct span name = member->alive.name;
     const char *advice = "start it, or", *state = member_state_name(member->state);
 
-    if (member->state < MEMBER_DEAD)
+    if (member->state < MEMBER_DEAD || member->alive.is_ephemeral)
         return;
     struct node_problem problem = {
         .member = member, .status = state, .summary = state, .since_ms = member->since_ms};

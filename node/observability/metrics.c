@@ -122,16 +122,26 @@ static void put_core_counters(struct buffer *out, const struct gossip_stats *sta
 
 /* --- State --- */
 
+static void put_state_counts(struct buffer *out, const char *name,
+                             const uint64_t counts[MEMBER_FORGOTTEN])
+{
+    for (size_t i = 0; i < MEMBER_FORGOTTEN; i++)
+        metrics_put(out, "aurora_%s{state=\"%s\"} %" PRIu64 "\n", name,
+                    member_state_name((enum member_state)i), counts[i]);
+}
+
 static void put_member_states(struct buffer *out, const struct view *view)
 {
-    uint64_t counts[MEMBER_FORGOTTEN] = {0};
+    uint64_t all[MEMBER_FORGOTTEN] = {0}, permanent[MEMBER_FORGOTTEN] = {0};
 
-    for (size_t i = 0; i < view->member_count; i++)
-        counts[view->members[i]->state]++;
+    for (size_t i = 0; i < view->member_count; i++) {
+        all[view->members[i]->state]++;
+        permanent[view->members[i]->state] += !view->members[i]->alive.is_ephemeral;
+    }
     head_put(out, "members", "gauge", "Known members including this node, by state");
-    for (size_t i = 0; i < MEMBER_FORGOTTEN; i++)
-        metrics_put(out, "aurora_members{state=\"%s\"} %" PRIu64 "\n",
-                    member_state_name((enum member_state)i), counts[i]);
+    put_state_counts(out, "members", all);
+    head_put(out, "permanent_members", "gauge", "Known members that are not ephemeral, by state");
+    put_state_counts(out, "permanent_members", permanent);
 }
 
 static void put_logs(struct buffer *out, const struct view *view)

@@ -124,6 +124,7 @@ static struct alive alive_from(const json_t *fields)
         alive.maintenance_reason = TEXT("maintenance");
     if (json_object_get(fields, "stopped") != NULL)
         alive.stopped_wall_ms = NUMBER("stopped");
+    alive.is_ephemeral = json_object_get(fields, "ephemeral") != NULL;
     bytes_of(fields, "id", alive.id.bytes, sizeof alive.id.bytes);
     json_array_foreach(get(fields, "addresses"), i, address) {
         uint8_t bytes[18];

@@ -42,6 +42,7 @@ def elements(kind, f):
         versions += [f["open"]] if "open" in f else []
         versions += [0, f["disabled"]] if "disabled" in f else []
         versions += [f.get("maintenance"), f["stopped"]] if "stopped" in f else []
+        versions += [f["ephemeral"]] if "ephemeral" in f else []
         return [number, f["id"], f["epoch"], f["incarnation"], f["name"], f["zone"], f["http_url"],
                 f["addresses"], f["protocol_version"], *versions]
     if kind == "left":
@@ -146,6 +147,7 @@ def good_statements():
     stopped = with_(ALIVE_2, whole_at=0, relay=0, disk=0, open=0, disabled=0, stopped=1763553600123)
     yield "alive_2_stopped", "alive", stopped
     yield "alive_2_stopped_in_maintenance", "alive", with_(stopped, maintenance="new disk")
+    yield "alive_2_ephemeral", "alive", with_(stopped, stopped=0, ephemeral=1)
     yield "left", "left", LEFT
     yield "left_full", "left", with_(LEFT, tag=2**64 - 1, epoch=MAX, incarnation=MAX)
     yield "accusation", "accusation", ACCUSATION

@@ -136,6 +136,7 @@ struct node_config {
     uint32_t join_wait_ms;
     uint32_t forget_after_s; /* 0 if not set; see config_forget_after_s */
     uint32_t stop_notice_s;  /* 0 if SIGTERM gives load balancers no time */
+    bool is_ephemeral;
     /* Hash of each option's value, which config_changed uses to detect changes. 0 if an option with
      * a keyword for its default (option.unset) is not set. */
     uint64_t option_hashes[CONFIG_OPTIONS_MAX];

@@ -183,6 +183,11 @@ SETTER(check_takeover)
     return take_switch(&config->takes_over_checks, value);
 }
 
+SETTER(ephemeral)
+{
+    return take_switch(&config->is_ephemeral, value);
+}
+
 SETTER(strict_models)
 {
     return take_switch(&config->has_strict_models, value);
@@ -410,6 +415,11 @@ const struct option options[] = {
      "usually replaced instead of restarted. A forgotten node can rejoin through its seeds.",
      .unset = "auto", .kind = OPTION_WHOLE_SECONDS, FIELD(forget_after_s), .least = 1,
      .most = OLD_MEMBER_FORGET_MS / 1000},
+    {NULL, "ephemeral", "on|off",
+     "Mark this host as short-lived, as in an autoscaling group. Once it has left or died, the "
+     "other nodes list no problem for it, and the alert rules do not count it as a missing member. "
+     "Its lost instances still count. Also set --forget-after, to keep the member list short.",
+     "off", .expected = "on or off", .set = set_ephemeral},
     {NULL, "stop-notice", "DURATION",
      "Drain on SIGTERM, as with `aurora drain --notice DURATION`. Use it in containers.",
      .unset = "off", .kind = OPTION_WHOLE_SECONDS, FIELD(stop_notice_s), .least = 1,

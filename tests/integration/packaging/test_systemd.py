@@ -195,6 +195,7 @@ def test_machines_of_a_template_join_with_the_script_of_the_manual(tmp_path):
             host.sh(f"fetch_secret() {{ echo {key}; }}\n{script}")
         wait_alive(first, 2)
         assert second.sh("grep ^access /etc/aurora/node.conf") == "access = all\n"
+        assert '"ephemeral"' in first.sh("aurora members --json")
         second.sh("rm /etc/aurora/keys; systemctl restart aurora", status=1)
 
 
