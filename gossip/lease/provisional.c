@@ -108,15 +108,22 @@ void provisional_free(struct gossip *g)
 
 /* --- Reviewing --- */
 
-/* Even an expiry shows that the better informed members know of no deregistration. */
-static bool is_confirmed(const struct gossip *g, const struct peer *peer)
+/* Even an informed member's expiry shows that it knows of no deregistration. Another member's
+ * record counts only if `trusts_others`, and not while it may be a mere copy. */
+static bool is_confirmed(const struct gossip *g, const struct peer *peer, bool trusts_others)
 {
     const struct entry *entry;
+    struct record record;
+    struct health health;
 
+    if (g->leases->rule.evidence.last_informed_ms < 0)
+        return false;
     PEER_FOREACH(entry, g, peer) {
         const struct log *log = entry_log(g, entry);
+        bool is_checked = trusts_others && statement_read_record(blob_span(entry->blob), &record) &&
+                          health_read(&record, &health) && !health_is_paused(&health);
         if (log != g->registry->own && log != &g->registry->kept &&
-            restore_rule_confirms(g, log->home, !entry->is_delete))
+            restore_rule_confirms(g, log->home, is_checked))
             return true;
     }
     return false;
@@ -147,7 +154,8 @@ static void peer_withdraw(struct gossip *g, struct peer *peer, const struct reco
     if (peer->is_leased)
         lease_end(g, peer_lease(g, peer), DELETE_EXPIRED);
     if (!statement_read_record(blob_span(peer_winner(g, peer)->blob), &winner) ||
-        restored->peer.placement.origin == placement_origin(winner.home))
+        restored->peer.placement.origin == placement_origin(winner.home) ||
+        is_confirmed(g, peer, true))
         return;
     struct deletion deletion = conflict_lease_end(g, peer_winner(g, peer), DELETE_EXPIRED);
     deletion.seq = conflict_adoption_seq(winner.seq);
@@ -186,8 +194,11 @@ static bool peer_review(struct gossip *g, struct provisional_peer *it, bool is_d
     enum restore_kind kind;
 
     statement_record_of(it->record, &restored);
+    /* The usual delay would show the record to nodes that have already forgotten the deletion. */
+    if (conflict_is_deregistered(g, peer) && peer->is_leased)
+        lease_end(g, peer_lease(g, peer), DELETE_MOVED);
     if (peer == NULL || !peer_classify(g, it, peer, &restored, &kind) ||
-        (g->leases->rule.evidence.last_informed_ms >= 0 && is_confirmed(g, peer))) {
+        is_confirmed(g, peer, kind == RESTORE_OWN)) {
         provisional_remove(g, it);
         return false;
     }
@@ -199,7 +210,7 @@ static bool peer_review(struct gossip *g, struct provisional_peer *it, bool is_d
         return false;
     }
     /* A copy must go before that member can pull it, and take over its check. */
-    bool is_exposed = set->compare != COMPARE_RUNNING || (set->is_shared && kind == RESTORE_COPY);
+    bool is_exposed = set->compare != COMPARE_RUNNING || set->is_shared;
     if (peer->is_leased && kind != RESTORE_OWN && is_exposed)
         lease_end(g, peer_lease(g, peer), DELETE_EXPIRED);
     return true;

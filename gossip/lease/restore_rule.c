@@ -175,13 +175,29 @@ static uint64_t knows_until_ms(const struct gossip *g, const struct met_member *
     return is_current ? UINT64_MAX : 0;
 }
 
+/* A member that has stopped again cannot supply the peers that would yield to it. And restarted
+ * nodes pass on the saved ALIVE of one that stays down (recall.h), which looks as if it had kept
+ * running. Beside such nodes, it takes a packet to prove that. */
+static bool is_present(const struct gossip *g, const struct met_member *met)
+{
+    const struct restore_rule *rule = &g->leases->rule;
+    const struct member *member = members_find(g, met->tag);
+    bool may_be_recalled = met->has_saved_epoch
+                               ? rule->has_met_restarted || rule->has_met_announcing
+                               : met->stopped_ms == 0 && rule->has_met_announcing;
+
+    return member != NULL && member->state == MEMBER_ALIVE &&
+           member->life->epoch * 1000 == met->started_ms &&
+           (!may_be_recalled || (member->link != NULL && member->link->heard_ms != 0));
+}
+
 /* A member that we met before may have the peer from us. One that comes with the informed member
  * has withdrawn its own outdated copies, which leaves only expiries. */
 bool restore_rule_confirms(const struct gossip *g, uint64_t tag, bool is_record)
 {
     const struct met_member *met = met_find(g, tag);
 
-    return met == NULL || is_informed(g, met) ||
+    return met == NULL || (is_informed(g, met) && is_present(g, met)) ||
            (is_record &&
             met->met_ms + SAME_CLUSTER_MS > g->leases->rule.evidence.first_informed_ms);
 }
@@ -216,22 +232,6 @@ static uint64_t start_time_ms(const struct gossip *g)
     for (size_t i = 0; i < rule->met_by_tag.count; i++)
         now_ms = time_max(now_ms, met_at(rule, i)->started_ms);
     return time_max(now_ms, uptime_ms) - uptime_ms;
-}
-
-/* A member that has stopped again cannot supply the peers that would yield to it. And restarted
- * nodes pass on the saved ALIVE of one that stays down (recall.h), which looks as if it had kept
- * running. Beside such nodes, it takes a packet to prove that. */
-static bool is_present(const struct gossip *g, const struct met_member *met)
-{
-    const struct restore_rule *rule = &g->leases->rule;
-    const struct member *member = members_find(g, met->tag);
-    bool may_be_recalled = met->has_saved_epoch
-                               ? rule->has_met_restarted || rule->has_met_announcing
-                               : met->stopped_ms == 0 && rule->has_met_announcing;
-
-    return member != NULL && member->state == MEMBER_ALIVE &&
-           member->life->epoch * 1000 == met->started_ms &&
-           (!may_be_recalled || (member->link != NULL && member->link->heard_ms != 0));
 }
 
 static void evidence_add_member(const struct gossip *g, struct restore_evidence *known,
