@@ -11,7 +11,7 @@ import { Emitter } from './events.js';
 import { isNode } from './host.js';
 import { endpointOf, request } from './request.js';
 import { QUIET_MS, Socket } from './socket.js';
-import { pause } from './timers.js';
+import { onAbort, pause, setIdleTimer, withinResponsive } from './timers.js';
 
 /** Maximum number of endpoints. Each one that is down costs a timeout whenever all are tried. */
 export const ENDPOINTS_MAX = 16;
@@ -144,10 +144,16 @@ export class Nodes extends Emitter {
     }
   }
 
-  #probe() {
-    const what = { ...this.options, path: '/health', timeoutMs: PROBE_MS };
-    return Promise.all(this.urls.filter((url) => this.#forgotten.has(url)).map((url) =>
-      request(url, what).catch(({ code }) => code === 'timeout' && this.#forgotten.delete(url))));
+  async #probe() {
+    const probes = new AbortController();
+    const forget = onAbort(this.options.signal, () => probes.abort());
+    const what = { ...this.options, path: '/health', signal: probes.signal, timeoutMs: Infinity };
+    await Promise.all(this.urls.filter((url) => this.#forgotten.has(url)).map(async (url) => {
+      const ended = request(url, what).catch(() => true);
+      if (!await withinResponsive(PROBE_MS, ended)) this.#forgotten.delete(url);
+    }));
+    forget();
+    probes.abort();
   }
 
   answered(endpoint) {
@@ -157,6 +163,9 @@ export class Nodes extends Emitter {
     this.#failedAt.delete(endpoint);
     if (this.current === endpoint) return;
     this.current = endpoint;
+    /* The next failover may need a probe. Node.js loads fetch() on first use, which is slow and
+     * partly runs in another thread, so make it do that beforehand. */
+    if (isNode && this.urls.length > 2) setIdleTimer(() => globalThis.Response, FORGET_MS / 3);
     this.emit('endpoint', { endpoint });
   }
 

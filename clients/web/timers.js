@@ -17,6 +17,7 @@ let worker;
 export const isPage = typeof document !== 'undefined';
 /* Maximum delay of setTimeout, which fires immediately if given a longer one. */
 const LONGEST_MS = 0x7fffffff;
+const STEP_MS = 10;
 
 /** Returns the number of milliseconds given by the program, or the default. Throws `invalid` if it
  * is not a valid delay.
@@ -75,6 +76,20 @@ export async function within(ms, what) {
   const over = new Promise((resolve) => { timer = setTimer(resolve, ms); });
   const value = await Promise.race([over, what.catch(() => {})]);
   clearTimer(timer);
+  return value;
+}
+
+/** Like within(), but does not count the time in which this program is too busy to run. It waits in
+ * steps, and a late step counts as two at most. A hidden page's timers are too slow for that.
+ * @param {number} ms @param {Promise<any>} what must neither reject nor resolve to undefined */
+export async function withinResponsive(ms, what) {
+  let value;
+  for (let leftMs = ms; leftMs > 0 && value === undefined;) {
+    const stepMs = isPage && document.hidden ? leftMs : STEP_MS;
+    const began = performance.now();
+    value = await within(stepMs, what);
+    leftMs -= Math.min(performance.now() - began, 2 * stepMs);
+  }
   return value;
 }
 

@@ -18,6 +18,7 @@ import os
 import re
 import secrets
 import ssl
+import time
 import urllib.parse
 from typing import Any, Awaitable, Callable, Mapping, Sequence, TypeVar
 
@@ -51,6 +52,7 @@ READ_BYTES = 65536
 LINKS_KEPT = 8
 HASTE_S = 3.0  # connection timeout while there are other nodes to try
 PROBE_S = 0.5  # a failover may take 5 s, of which detecting a frozen node takes 4
+PROBE_STEP_S = 0.01
 UNANSWERED_S = 2.0  # a connection that times out has owed a response for at least this long
 UNKNOWN_AUTHORITY = (18, 19, 20, 21)  # OpenSSL's X509_V_ERR_... codes for an unknown issuer
 STATUS = re.compile(rb"HTTP/1\.([01]) (\d{3})[^\r\n]*\r\n")
@@ -300,12 +302,21 @@ class Nodes:
         return min(untried, key=self.urls.index)
 
     async def _probe(self, url: str) -> None:
+        """Time in which this program is too busy to run does not count against the node: the probe
+        waits in steps, and a late step counts as two at most."""
+        request = asyncio.ensure_future(self.ask("GET", "/health", only=url))
+        left_s = PROBE_S
         try:
-            await _in_time(url, PROBE_S, self.ask("GET", "/health", only=url))
-        except AuroraError as error:
-            if isinstance(error, AuroraTimeout):
+            while left_s > 0 and not request.done():
+                began = time.monotonic()
+                await asyncio.wait({request}, timeout=PROBE_STEP_S)
+                left_s -= min(time.monotonic() - began, 2 * PROBE_STEP_S)
+            if not request.done() or isinstance(request.exception(), AuroraTimeout):
                 self._order.forgotten.discard(url)
                 self._sort()
+        finally:
+            request.cancel()
+            await asyncio.gather(request, return_exceptions=True)
 
     async def first(self, question: Callable[[str], Awaitable[T]]) -> T:
         """Calls question(url) for each node in turn until one succeeds.

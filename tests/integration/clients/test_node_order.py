@@ -5,8 +5,10 @@ from __future__ import annotations
 
 import contextlib
 import json
+import os
 import pathlib
 import select
+import signal
 import socket
 import time
 from typing import Callable, Iterator
@@ -40,6 +42,8 @@ class Relays:
         self.down = self.frozen = ""
         self.visits: list[tuple[str, float]] = []  # each relay that the client moved to, and when
         self.poll: Callable[[], object] = lambda: None
+        self.on_probe: Callable[[], None] = lambda: None
+        self.client_pid: int | None = None
         self.servers = {name: server(lambda sock, _, name=name: self.relay(name, sock))
                         for name in "abcd"}  # fmt: skip
 
@@ -55,6 +59,8 @@ class Relays:
                     continue
                 if source is client:
                     is_probe = data.startswith(b"GET /health")
+                    if is_probe:
+                        self.on_probe()
                 elif not is_probe and not self.path().endswith(name):
                     self.visits.append((name, time.monotonic()))
                 (node if source is client else client).sendall(data)
@@ -98,6 +104,7 @@ def relays(
                 made.poll = lambda: list_tools(command)
         else:
             driver = stack.enter_context(Driver(program.split("-")[0], tmp_path, authority.file))
+            made.client_pid = driver.process.pid
             client = driver.create(urls)
             stack.callback(client.close)
             if program in POLLING:
@@ -133,3 +140,20 @@ def test_nodes_that_are_still_silent_cost_no_timeout(relays: Relays, program: st
     relays.expect("acd", 0)
     assert relays.visits[-1][1] - failed_at < 5
     relays.frozen = ""
+
+
+@pytest.mark.parametrize("program", ["python", "web"])
+def test_a_stalled_client_does_not_skip_a_healthy_node(relays: Relays) -> None:
+    def stall() -> None:
+        until = time.monotonic() + 1  # twice the probe's timeout
+        os.kill(relays.client_pid, signal.SIGSTOP)
+        wait_until(lambda: time.monotonic() >= until, SOON_S, "the end of the stall")
+        os.kill(relays.client_pid, signal.SIGCONT)
+        wait_until(lambda: time.monotonic() >= until + 0.1, SOON_S, "the node's round trip")
+
+    relays.expect("a", BRIEF_S)
+    relays.fail_only("a")
+    relays.expect("ab", SETTLED_S)
+    relays.on_probe = stall
+    relays.fail_only("b")
+    relays.expect("aba", 0)
