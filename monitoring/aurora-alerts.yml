@@ -82,7 +82,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Node {{ $labels.instance }} cannot reach a member that other nodes can reach"
+          summary: "Node {{ $labels.instance }} cannot reach a member, nor confirm its death"
           runbook_url: docs/operate/alerts.md#auroraunreachablemember
       # A node that is isolated or syncing responds with 503 by design, and has its own alert.
       - alert: AuroraRegistrationsRefused

@@ -152,7 +152,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: a, state: unreachable}
             exp_annotations:
-              summary: Node a cannot reach a member that other nodes can reach
+              summary: Node a cannot reach a member, nor confirm its death
               runbook_url: docs/operate/alerts.md#auroraunreachablemember
       - {eval_time: 18m, alertname: AuroraWrongKey, exp_alerts: []}
       - eval_time: 11m
