@@ -112,17 +112,6 @@ void clash_log_unguarded(struct container *container, const struct label *router
             log_text("owner", clash_text(owner_id, sizeof owner_id, owner->peer_id)));
 }
 
-/* Visitors must not cause problems. Their records have no mark, but are always protected, and never
- * supervised, checked or reported on (visitor.h). */
-static bool container_may_be_visitor(const struct container *container)
-{
-    struct record record;
-    struct health health;
-
-    statement_record_of(container->record, &record);
-    return record.has_token && !record.peer.is_supervised && !health_read(&record, &health);
-}
-
 void clash_find_problems(const struct routing *routing, struct node_problems *list)
 {
     char id[PEER_ID_MAX_BYTES + 1], owner_id[PEER_ID_MAX_BYTES + 1];
@@ -130,7 +119,7 @@ void clash_find_problems(const struct routing *routing, struct node_problems *li
     for (size_t i = 0; i < routing->count; i++) {
         const struct container *one = routing->all[i];
 
-        if (one->is_gone || !one->is_refused || container_may_be_visitor(one))
+        if (one->is_gone || !one->is_refused)
             continue;
         struct fault fault = {"routes-refused", "container gets no routes",
                               .subject = one->peer_id};

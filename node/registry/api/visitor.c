@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/ascii.h"
+#include "base/json_scan.h"
 #include "crypto/key.h"
 #include "gossip/health/placement.h"
 #include "node/registry/api/api_answer.h"
@@ -114,6 +116,37 @@ bool visitor_check_unused(struct api *api, struct http_exchange *exchange,
     return false;
 }
 
+/* Consul's catalogue turns labels and archetypes into tags, and Traefik routes by these ones. */
+static bool tag_is_for_traefik(struct span tag)
+{
+    struct span prefix = span_of_text("traefik.");
+
+    return tag.len >= prefix.len && ascii_equal_nocase(span_of(tag.data, prefix.len), prefix);
+}
+
+static bool has_traefik_label(const struct peer_description *peer)
+{
+    struct span labels = json_scan_member(peer->metadata, "labels"), key;
+    uint8_t room[PEER_METADATA_SMALL_BYTES]; /* larger metadata is refused anyway */
+    struct json_members members;
+    struct json_member member;
+
+    if (labels.len == 0 || labels.len > sizeof room || !json_scan_members_begin(&members, labels))
+        return false;
+    while (json_scan_members_next(&members, &member))
+        if (json_scan_text(member.key, room, &key) && tag_is_for_traefik(key))
+            return true;
+    return false;
+}
+
+static bool has_traefik_archetype(const struct peer_description *peer)
+{
+    for (size_t i = 0; i < peer->archetype_count; i++)
+        if (tag_is_for_traefik(peer->archetypes[i]))
+            return true;
+    return false;
+}
+
 bool visitor_check_registration(struct api *api, struct http_exchange *exchange,
                                 const struct caller *caller,
                                 const struct gossip_registration *registration)
@@ -138,6 +171,8 @@ bool visitor_check_registration(struct api *api, struct http_exchange *exchange,
         {peer->ttl_s > api->options.ttl_s, "ttl_seconds", long_ttl},
         {peer->metadata.len > PEER_METADATA_SMALL_BYTES, "metadata",
          "register more than 512 bytes of metadata"},
+        {has_traefik_label(peer), "metadata.labels", "register traefik.* labels"},
+        {has_traefik_archetype(peer), "archetypes", "register traefik.* archetypes"},
     };
     for (size_t i = 0; i < sizeof rules / sizeof *rules; i++)
         if (!visitor_check_unused(api, exchange, caller, rules[i].is_used, rules[i].field,

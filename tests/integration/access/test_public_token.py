@@ -371,3 +371,26 @@ async def test_a_node_of_1_8_0_grants_the_token_nothing_and_protects_visitors(cl
         page = await site.visitor(ANN, site.token(*WIDEST)).page("visitor-b")
         assert await page.status("send", to="reader", data=1) == 503
         assert old.get("/v1/peers/reader/messages").json()["messages"] == []
+
+
+async def test_a_visitor_cannot_register_traefik_labels(cluster):
+    cases = [
+        ("metadata.labels", {"metadata": {"labels": {"a": "b", "traefik.enable": "true"}}}),
+        ("metadata.labels", {"metadata": {"labels": {"TRAEFIK.http.routers.a.priority": 9}}}),
+        ("archetypes", {"archetypes": ["browser", "traefik.enable=true"]}),
+    ]
+    async with Site(cluster) as site:
+        ann = site.visitor(ANN, site.token(*WIDEST))
+        connection = await ann.connect()
+        for field, more in cases:
+            body, error = description("a", **more), f"{field}: a public token cannot"
+            escaped = json.dumps(body).replace("traefik.", r"\u0074raefik\u002e")
+            for path in ("/register", "/dev/register", "/v1/peers"):
+                headers = {"Content-Type": "application/json"}
+                response = ann.request("POST", path, None, headers, data=escaped)
+                assert response.status_code == 403 and error in response.json()["error"]
+            response = await connection.request("register", **body)
+            assert response["status"] == 403 and error in response["error"]
+        assert not records(site)
+        assert ann.register("a", metadata={"labels": {"topic": "traefik.io"}}).status_code == 200
+        assert site.node.post("/v1/peers", description("b", **cases[0][1])).status_code == 200

@@ -75,16 +75,16 @@ def test_visitor_without_routes_is_no_problem(cluster: Cluster) -> None:
     node.session.headers["X-Api-Key"] = aurora(*new_token, "--can=read")
     node.wait_converged()
     labels = {"traefik.enable": "true", "traefik.http.routers.shop.rule": "Host(`shop`)"}
-    for name, permissions, fields, expected in [
-        ("shop", "register", {}, []),
-        ("tab", "public register:tab", {}, []),
-        ("web", "register", {"health_report": {"health": "healthy"}}, ["n0 routes-refused"]),
+    for name, permissions, status, expected in [
+        ("shop", "register", 200, []),
+        ("tab", "public register:tab", 403, []),
+        ("web", "register", 200, ["n0 routes-refused"]),
     ]:
         token = aurora(*new_token, *(f"--can={each}" for each in permissions.split()))
         body = {"peer_id": name, "archetypes": [name], "port": 80, "metadata": {"labels": labels}}
-        response = node.post("/v1/peers", {**body, **fields}, headers={"X-Api-Key": token})
-        assert response.ok, response.text
-        assert ("enable=false" in node.get(f"/v1/catalog/service/{name}").text) == (name != "shop")
+        response = node.post("/v1/peers", body, headers={"X-Api-Key": token})
+        assert response.status_code == status, response.text
+        assert ("enable=false" in node.get(f"/v1/catalog/service/{name}").text) == (name == "web")
         assert node_problems(node) == expected
 
 
