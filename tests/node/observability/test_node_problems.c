@@ -136,6 +136,15 @@ Test(node_problems, unknown_key_counts_only_from_a_member_until_it_rejoins_or_st
     assert_listed_after(0, "");
 }
 
+Test(node_problems, address_of_a_departed_ephemeral_member_belongs_to_no_member)
+{
+    other_set(MEMBER_LEFT);
+    for (size_t i = 0; i < stage->api.view.member_count; i++)
+        stage->api.view.members[i]->alive.is_ephemeral = true;
+    symptoms_note_unknown_key(&other_addr, stage->mono_ms);
+    assert_listed_after(1, "");
+}
+
 Test(node_problems, held_copies_and_many_deletions_are_listed)
 {
     core.copies_held = 1;
