@@ -80,6 +80,11 @@ bool gossip_restore_copy(struct gossip *g, struct span statement, uint64_t until
                            ? (int64_t)g->now.mono_ms + left_ms
                            : mono_ms_of(g, stopped_wall_ms + g->config.unsynced_ms) + grace_ms;
     saved.heartbeat_ms = until_ms - ttl_ms;
+    /* Release 1.5.0 saved no stop time, and only orphans, which last no longer than a deletion. */
+    if (stopped_wall_ms == 0 && left_ms > 0) {
+        saved.renewed_by_ms = (int64_t)g->now.mono_ms;
+        restore_rule_assume_recent(g);
+    }
     enum restore_verdict verdict = saved_peer_judge(g, &saved);
     if (saved.record.home != g->tag && verdict != RESTORE_YIELD &&
         (verdict == RESTORE_HOLD || !reissue_overrides(g, &saved.record)))

@@ -367,9 +367,15 @@ void restore_rule_begin(struct gossip *g)
  * The time 1 says that this node knows less than any other, whereas 0 would claim current data. */
 void restore_rule_announce(struct gossip *g, uint64_t stopped_wall_ms)
 {
-    g->leases->rule.stopped_wall_ms = stopped_wall_ms;
+    if (stopped_wall_ms != 0)
+        g->leases->rule.stopped_wall_ms = stopped_wall_ms;
     if (g->config.check_places > 0 && (stopped_wall_ms != 0 || rejoin_expects_member(g)))
         own_announce_stop_time(g, time_max(stopped_wall_ms, 1));
+}
+
+void restore_rule_assume_recent(struct gossip *g)
+{
+    g->leases->rule.stopped_wall_ms = g->now.wall_ms;
 }
 
 void restore_rule_on_timer(struct gossip *g, bool holds_copies)

@@ -53,6 +53,8 @@ void restore_rule_init(struct gossip *);
 void restore_rule_free(struct gossip *);
 /* Announces when this node stopped, so that other restarted nodes can compare their data. */
 void restore_rule_announce(struct gossip *, uint64_t stopped_wall_ms);
+/* Call this beforehand for recent copies without a stop time. They count as saved just now. */
+void restore_rule_assume_recent(struct gossip *);
 void restore_rule_on_timer(struct gossip *, bool holds_copies);
 /* Call this after the first sync. */
 void restore_rule_begin(struct gossip *);
