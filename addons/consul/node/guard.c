@@ -74,10 +74,11 @@ static void guard_make_room(struct guard_router *sorted, size_t count)
 bool guard_raise(struct labels *labels, const struct guard_router *upper,
                  const struct guard_router *lower)
 {
-    int64_t least = guard_above(guard_above(lower->priority));
+    /* A lower router with the default rule may have any priority below that of `upper`. */
+    int64_t least = guard_above(lower->is_estimate ? upper->given : guard_above(lower->priority));
 
     if (upper->label->is_http != lower->label->is_http || upper->is_estimate ||
-        lower->is_estimate || upper->priority >= least)
+        upper->priority >= least)
         return false;
     if (upper->label->raised_to == 0 || upper->label->raised_to < least)
         labels->all[upper->label - labels->all].raised_to = least;

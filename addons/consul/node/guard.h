@@ -17,8 +17,8 @@ struct guard_router {
 
 /* Lists the routers, and returns their number. Free *out with mem_free. */
 size_t guard_plan(const struct labels *, struct guard_router **out);
-/* Makes later plans put the guard of `upper`, a router of these labels, above another container's
- * router. Returns true if that is a change. */
+/* Makes later plans put the guard of `upper`, a router of these labels, above `lower`.
+ * Returns true if that is a change. */
 bool guard_raise(struct labels *, const struct guard_router *upper,
                  const struct guard_router *lower);
 int64_t guard_priority(const struct guard_router *);

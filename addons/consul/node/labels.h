@@ -28,6 +28,7 @@ struct label {
     bool is_renamed;   /* an implicit service whose name an unrelated container has */
     bool is_common;    /* see group_admit */
     bool leaves_stack; /* see stack.h */
+    bool is_update;    /* in a router's first label: see overlap_mark_updates */
     int64_t raised_to; /* in a router's first label: see guard_raise; or 0 */
 };
 

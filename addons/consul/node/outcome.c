@@ -3,13 +3,14 @@
 #include "addons/consul/node/outcome.h"
 
 #include "addons/consul/node/dependency.h"
-#include "addons/consul/node/stack.h"
 #include "base/mem.h"
 
 static uint64_t outcome_add_guards(uint64_t hash, const struct container *container)
 {
-    for (size_t i = 0; i < container->labels->count; i++)
+    for (size_t i = 0; i < container->labels->count; i++) {
         hash = fnv64_add(hash, span_of(&container->labels->all[i].raised_to, sizeof(int64_t)));
+        hash = fnv64_add(hash, span_of(&container->labels->all[i].is_update, sizeof(bool)));
+    }
     return fnv64_add(hash, span_of(&container->digest, sizeof container->digest));
 }
 
@@ -28,7 +29,7 @@ static uint64_t outcome_of_labels(const struct routing *routing, const struct co
 
         hash = fnv64_add(hash, span_of(&labels->all[i].leaves_stack, sizeof(bool)));
         TABLE_FOREACH(sidecar, &routing->sidecars, labels->all[i].name_hash)
-            hash = outcome_add_guards(hash, stack_definer(sidecar));
+            hash = outcome_add_guards(hash, sidecar);
     }
     for (size_t i = 0; labels->has_provider && i < labels->count; i++)
         for (size_t at = 0; reference_next(&labels->all[i], &at, &reference);) {

@@ -16,7 +16,7 @@ struct routing {
     size_t count, capacity;
     size_t sorted_count;   /* this many at the start are sorted by age */
     struct table claims;   /* struct claim, by the hash of a name or of a service */
-    struct table sidecars; /* struct container, by name; see stack_add_sidecar */
+    struct table sidecars; /* struct container, by a lower router's name; see overlap.c */
     bool is_strict;        /* --consul-mode; set it before routing_load */
     bool verifies_names;   /* --consul-verify-names; likewise */
     bool is_following, is_loaded;

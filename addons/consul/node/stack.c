@@ -41,8 +41,7 @@ static void stack_add_names(struct stack_names *names, const struct routing *rou
     }
 }
 
-/* A cookie's name, or a header called "service", only looks like a reference. */
-static bool stack_may_name_service(const struct label *label)
+bool stack_may_name_service(const struct label *label)
 {
     return label->kind == LABEL_SHARED ? labels_field_begins(label, "errors.service")
                                        : !labels_field_begins(label, "loadbalancer.");
@@ -66,32 +65,16 @@ static bool stack_is_left_by(const struct stack_names *names, const struct conta
     return false;
 }
 
-void stack_add_sidecar(struct routing *routing, uint64_t name, struct container *sidecar)
-{
-    const struct container *known;
-
-    TABLE_FOREACH(known, &routing->sidecars, name)
-        if (stack_definer(known)->digest == stack_definer(sidecar)->digest)
-            return;
-    table_add(&routing->sidecars, name, sidecar);
-}
-
 /* One replica beside the service is enough, so that hosts can be updated in turn. */
-static void stack_link_services(const struct stack_names *names, struct routing *routing,
-                                struct container *container)
+static void stack_link_services(const struct stack_names *names, const struct container *container)
 {
     struct labels *labels = stack_definer(container)->labels;
     struct reference to;
 
-    for (struct label *one = labels->all; one < labels->all + labels->count; one++) {
-        if (!stack_may_name_service(one) || !reference_next(one, &(size_t){0}, &to) ||
-            !to.is_service || stack_is_left_by(names, container, labels, one))
-            continue;
-        one->leaves_stack = false;
-        if (one->kind != LABEL_SHARED && reference_may_be_in_catalogue(&to) &&
-            !labels_define(labels, to.name_hash))
-            stack_add_sidecar(routing, to.name_hash, container);
-    }
+    for (struct label *one = labels->all; one < labels->all + labels->count; one++)
+        if (stack_may_name_service(one) && reference_next(one, &(size_t){0}, &to) &&
+            to.is_service && !stack_is_left_by(names, container, labels, one))
+            one->leaves_stack = false;
 }
 
 void stack_check_references(struct routing *routing)
@@ -107,7 +90,7 @@ void stack_check_references(struct routing *routing)
             one->leaves_stack = stack_is_left_by(&names, routing->all[i], labels, one);
     }
     for (size_t i = 0; i < routing->count; i++)
-        stack_link_services(&names, routing, routing->all[i]);
+        stack_link_services(&names, routing->all[i]);
     table_free(&names.published);
     table_free(&names.lost);
 }

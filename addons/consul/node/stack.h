@@ -11,7 +11,7 @@
 
 /* Returns the container itself if it gets no routes. */
 const struct container *stack_definer(const struct container *);
-/* Makes the containers with this service or router carry the sidecar's guards. */
-void stack_add_sidecar(struct routing *, uint64_t name_hash, struct container *sidecar);
-/* Sets label.leaves_stack and routing.sidecars. Call it once each container has its definer. */
+/* A cookie's name, or a header called "service", only looks like a reference. */
+bool stack_may_name_service(const struct label *);
+/* Sets label.leaves_stack. Call it once each container has its definer. */
 void stack_check_references(struct routing *);

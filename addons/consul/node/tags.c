@@ -240,27 +240,9 @@ static void tags_add_guard(const struct tag_writer *writer, const struct labels 
     buffer_free(&key);
 }
 
-/* Adds the guards of the other containers that route to this service, because Traefik forgets
- * their labels while they get no traffic. A default rule would mean another host name here. */
-static bool tags_add_sidecar_guards(const struct tag_writer *writer, const struct label *service)
-{
-    const struct container *sidecar;
-    size_t before = writer->tags->len;
-
-    TABLE_FOREACH(sidecar, &writer->routing->sidecars, service->name_hash) {
-        const struct labels *labels = stack_definer(sidecar)->labels;
-        struct guard_router *all;
-        size_t count = guard_plan(labels, &all);
-
-        for (size_t i = 0; i < count; i++)
-            if (all[i].has_guard && all[i].has_rule && all[i].label->is_http)
-                tags_add_guard(writer, labels, &all[i]);
-        mem_free(all);
-    }
-    return writer->tags->len > before;
-}
-
-/* Likewise for the other containers' routers above this one. Each may lead to a login proxy. */
+/* Adds the guards of the other containers' routers above this one, because Traefik forgets their
+ * labels while they get no traffic. Each may lead to a login proxy. A default rule would mean
+ * another host name here. */
 static bool tags_add_guards_above(const struct tag_writer *writer, const struct guard_router *lower)
 {
     const struct container *sidecar;
@@ -280,7 +262,7 @@ static bool tags_add_guards_above(const struct tag_writer *writer, const struct 
 
 /* Adds the priorities and guards of the routers. Traefik creates no default router beside a
  * sidecar's guard, so that router then needs a tag. */
-static void tags_add_guards(const struct tag_writer *writer, bool has_sidecar)
+static void tags_add_guards(const struct tag_writer *writer)
 {
     struct guard_router *all;
     size_t count = guard_plan(writer->definition, &all);
@@ -290,7 +272,7 @@ static void tags_add_guards(const struct tag_writer *writer, bool has_sidecar)
             labels_find(writer->definition, &(struct label){.name_hash = one->label->name_hash,
                                                             .field = span_of_text("priority")});
 
-        has_sidecar |= tags_add_guards_above(writer, one);
+        bool has_sidecar = tags_add_guards_above(writer, one);
         if (one->priority != one->given)
             tags_add_priority(writer->tags, one->label->name, one->priority);
         else if (given != NULL)
@@ -308,7 +290,7 @@ static void tags_add_guards(const struct tag_writer *writer, bool has_sidecar)
 static void tags_add_definition(const struct tag_writer *writer)
 {
     const struct labels *definition = writer->definition;
-    bool has_guards = writer->routing->verifies_names, has_sidecar = false;
+    bool has_guards = writer->routing->verifies_names;
 
     for (size_t i = 0; i < definition->count; i++) {
         const struct label *label = &definition->all[i], *first = definition->all;
@@ -319,8 +301,6 @@ static void tags_add_definition(const struct tag_writer *writer)
             continue; /* see tags_add_guards */
         if (label->kind == LABEL_SERVICE) {
             tags_add_service(writer, label, first == label);
-            if (first == label && label->is_http && !label->is_renamed)
-                has_sidecar |= tags_add_sidecar_guards(writer, label);
         } else if (label->kind == LABEL_SHARED && first == label) {
             tags_add_shared(writer, routing_of_name(writer->routing, label), label->name_hash);
         } else if (label->kind == LABEL_SETTING ||
@@ -329,7 +309,7 @@ static void tags_add_definition(const struct tag_writer *writer)
         }
     }
     if (has_guards)
-        tags_add_guards(writer, has_sidecar);
+        tags_add_guards(writer);
     tags_add_dependencies(writer);
     /* Replicas get their definer's names, or the default rule would define their router twice. */
     if (definition->container.len > 0)

@@ -160,7 +160,7 @@ def random_labels(chance: random.Random) -> Labels:
         drawn[f"routers.{name}.entrypoints"] = pick(["", "", "", "inner", "outer,inner"])
         drawn[f"routers.{name}.middlewares"] = pick(references)
         drawn[f"routers.{name}.service"] = pick([""] * 9 + ["web", "shop-web", "web-shop"])
-        drawn[f"routers.{name}.priority"] = pick(["1", "2", "12", *[""] * 5])
+        drawn[f"routers.{name}.priority"] = pick(["1", "2", "12", "31", *[""] * 5])
     return {f"traefik.http.{key}": value for key, value in drawn.items() if value}
 
 

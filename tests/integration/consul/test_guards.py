@@ -1,0 +1,90 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Guards keep a lost router's requests from a router without its login, and refuse no others."""
+
+from __future__ import annotations
+
+import itertools
+
+import pytest
+
+from harness import Node
+from stacks import FORBIDDEN, Labels, predict
+from test_consul_labels import ENABLED
+from test_consul_routes import add, report
+from test_verified_names import HOME, PRIVATE, compose, routers
+from test_verified_names import fixture_guided  # noqa: F401  (fixture)
+
+pytestmark = pytest.mark.uses_addons
+
+DEFAULT_HOST = "tenant-1.example.com"
+ADMIN = "Host(`a`) && Path(`/admin`)"
+
+
+def older_instance(node: Node, service: str, project: str, labels: Labels) -> None:
+    add(node, "older", service, address="127.0.1.1", metadata={
+        "compose_project": project, "created": "2026-01-01T00:00:00Z",
+        "labels": {**ENABLED, **labels}})  # fmt: skip
+
+
+def test_sidecar_that_has_lost_its_name_keeps_its_path_closed(guided: Node) -> None:
+    sidecars = [{}, {"middlewares": "auth@docker", "service": "p-web"}]
+    rivals = [("p-login", "Host(`b`)"), ("q-login", "Host(`b`)"), ("q-login", "Path(`/x`)")]
+    compose(guided, "p-web", 2, routers(web={"rule": "Host(`a`)"}))
+    for fields, priority, (service, rule) in itertools.product(sidecars, ["0", "10"], rivals):
+        older_instance(guided, service, "q",
+                       routers(admin={"rule": rule}, side={"rule": "Path(`/oauth`)"}))  # fmt: skip
+        closed = {"rule": ADMIN, "priority": priority, **fields}
+        compose(guided, "p-login", 3, routers(admin=closed))
+        results = predict(guided)
+        assert (results[HOME], results[PRIVATE]) == ({("127.0.1.2", "")}, {FORBIDDEN}), closed
+
+
+def test_no_router_waits_below_a_refused_sidecar_with_the_default_rule(guided: Node) -> None:
+    older_instance(guided, "q-login", "q", routers(admin={"rule": "Host(`b`)"}))
+    compose(guided, "p-web", 2, routers(web={"rule": "Path(`/`)"}))
+    compose(guided, "p-login", 3, routers(admin={"middlewares": "auth@docker", "service": "p-web"}))
+    assert not predict(guided)["outer", DEFAULT_HOST, "/"]
+
+
+def test_changed_rule_takes_no_request_from_the_old_instance(guided: Node) -> None:
+    login = {"middlewares": "auth@docker", "service": "p-web"}
+    new = {"rule": f"{ADMIN} || Host(`longer`)", **login}
+    moved = {"rule": "Host(`c`)", **login}
+    for web, labels in itertools.product([{}, routers(web={"rule": "Host(`a`)"})],
+                                         [routers(admin=new), routers(admin=moved, added=new)]):
+        compose(guided, "p-web", 2, web)
+        compose(guided, "p-login", 3, labels)
+        for rule, result in ("Host(`b`)", FORBIDDEN), (ADMIN, ("127.0.1.2", "docker")):
+            old = {"rule": f"{rule} || Host(`d`)", **login}
+            older_instance(guided, "p-login", "p", routers(admin=old))
+            assert predict(guided)[PRIVATE] == {result}, labels
+
+
+def test_guard_does_not_tie_with_the_default_rule(guided: Node) -> None:
+    request, length = ("outer", DEFAULT_HOST, "/"), len(f"Host(`{DEFAULT_HOST}`)")
+    for closed in [{"priority": str(length + 1)},
+                   {"priority": str(length + 1), "rule": f"Host(`{DEFAULT_HOST}`)"},
+                   {"rule": "Path(`/`) || Path(`/".ljust(length - 1, "x") + "`)"}]:  # fmt: skip
+        compose(guided, "p-web", 1, routers(public={"entrypoints": "outer"},
+                                            closed={"middlewares": "gone@file", **closed}))
+        assert predict(guided)[request] == {FORBIDDEN}, closed
+    compose(guided, "p-web", 1, {})
+    compose(guided, "p-login", 2, routers(closed=closed))
+    report(guided, "p-login", maintenance=True)
+    assert predict(guided)[request] == {FORBIDDEN}
+
+
+def test_fallback_in_another_project_gets_the_requests(guided: Node) -> None:
+    compose(guided, "p-web", 1, routers(web={"rule": "Host(`a`)", "middlewares": "auth@docker"}))
+    compose(guided, "q-sorry", 2, routers(sorry={"rule": "Host(`a`)", "priority": "1"}))
+    report(guided, "p-web", maintenance=True)
+    assert predict(guided)[HOME] == {("127.0.1.2", "")}
+
+
+def test_guard_of_a_refused_copy_stays_below_the_original(guided: Node) -> None:
+    labels = routers(admin={"rule": "Path(`/admin`)"})
+    older_instance(guided, "q-admin", "q", labels)
+    compose(guided, "p-admin", 3, labels)
+    for neighbour in {}, routers(web={"rule": "Host(`a`)", "priority": "13"}):
+        compose(guided, "p-web", 2, neighbour)
+        assert predict(guided)[PRIVATE] == {("127.0.1.1", "")}, neighbour
