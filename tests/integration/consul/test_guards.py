@@ -9,7 +9,7 @@ import pytest
 
 from harness import Node
 from stacks import FORBIDDEN, Labels, predict
-from test_consul_labels import ENABLED
+from test_consul_labels import ENABLED, PORT, container, labels_of
 from test_consul_routes import add, report
 from test_verified_names import HOME, PRIVATE, compose, routers
 from test_verified_names import fixture_guided  # noqa: F401  (fixture)
@@ -88,3 +88,34 @@ def test_guard_of_a_refused_copy_stays_below_the_original(guided: Node) -> None:
     for neighbour in {}, routers(web={"rule": "Host(`a`)", "priority": "13"}):
         compose(guided, "p-web", 2, neighbour)
         assert predict(guided)[PRIVATE] == {("127.0.1.1", "")}, neighbour
+
+
+def test_guard_appears_when_a_router_stops_being_an_update(guided: Node) -> None:
+    compose(guided, "p-web", 2, routers(web={"rule": "Host(`a`)"}))
+    compose(guided, "p-login", 3, routers(admin={"rule": ADMIN, "entrypoints": "outer"},
+                                          side={"rule": "Host(`a`) && Path(`/x`)",
+                                                "entrypoints": "third"}))  # fmt: skip
+    report(guided, "p-login", maintenance=True)
+    for entry, result in ("inner", FORBIDDEN), ("outer,inner", ("127.0.1.1", "")):
+        older_instance(guided, "p-login", "q", routers(admin={"rule": "Path(`/admin`)",
+                                                              "entrypoints": entry}))  # fmt: skip
+        assert predict(guided)[PRIVATE] == {result}
+    assert guided.session.delete(guided.url("/v1/peers/older"), timeout=5).ok
+    assert predict(guided)[PRIVATE] == {FORBIDDEN}
+
+
+def test_using_a_service_makes_a_neighbour_but_clashing_with_it_does_not(guided: Node) -> None:
+    container(guided, "web", "web", 1, {**routers(web={"rule": "Host(`a`)"}), PORT: "1"},
+              address="127.0.1.1")  # fmt: skip
+    container(guided, "other", "other", 2, {**routers(admin={"rule": ADMIN}), PORT: "1"})
+    assert predict(guided)[PRIVATE] == {("127.0.1.1", "")}
+    container(guided, "other", "other", 2, routers(admin={"rule": ADMIN, "service": "shop"}))
+    report(guided, "other", maintenance=True)
+    assert predict(guided)[PRIVATE] == {FORBIDDEN}
+
+
+def test_router_keeps_its_priority_if_its_guard_cannot_tie(guided: Node) -> None:
+    labels = routers(public={"entrypoints": "outer"}, admin={"rule": ADMIN, "middlewares": "a"})
+    compose(guided, "p-web", 1, labels)
+    compose(guided, "p-refused", 2, routers(public={"rule": "Host(`a`) && Path(`/admi`)"}))
+    assert "traefik.http.routers.admin.priority" not in labels_of(guided, "p-web")["p-web"]
