@@ -66,7 +66,8 @@ static const char *weight_change_read(struct health_change *change, struct span 
 }
 
 static const char *change_member_read(struct health_change *change,
-                                      const struct json_member *member, uint8_t *reason)
+                                      const struct json_member *member, uint8_t *reason,
+                                      bool *resets_weight)
 {
     struct span value = member->value;
 
@@ -76,6 +77,12 @@ static const char *change_member_read(struct health_change *change,
         return reason_read(change, value, reason);
     if (is_json_string(member->key, "weight"))
         return weight_change_read(change, value);
+    /* The same as "weight":"default", which a client whose weight is an integer cannot send. */
+    if (is_json_string(member->key, "reset_weight")) {
+        *resets_weight = value.data[0] == 't';
+        return *resets_weight || value.data[0] == 'f' ? NULL
+                                                      : "reset_weight: must be true or false";
+    }
     if (is_json_string(member->key, "health")) {
         change->state = is_json_string(value, "healthy") ? HEALTH_HEALTHY : HEALTH_UNHEALTHY;
         return is_json_string(value, health_name(change->state))
@@ -88,7 +95,8 @@ static const char *change_member_read(struct health_change *change,
         return change->is_kept || value.data[0] == 'f' ? NULL : "keep: must be true or false";
     }
     if (!is_json_string(member->key, "maintenance"))
-        return "unknown field; a report has only health, keep, maintenance, weight and reason";
+        return "unknown field; a report has only health, keep, maintenance, weight, reset_weight "
+               "and reason";
     change->maintenance = value.data[0] == 't' ? MAINTENANCE_ON : MAINTENANCE_OFF;
     return value.data[0] == 't' || value.data[0] == 'f' ? NULL
                                                         : "maintenance: must be true or false";
@@ -102,13 +110,18 @@ const char *health_change_read(struct health_change *change, struct span text,
     struct json_members members;
     struct json_member member;
     const char *fault;
+    bool resets_weight = false;
 
     *change = (struct health_change){0};
     if (text.len == 0 || !json_scan_members_begin(&members, input_trim(text)))
         return wanted;
     while (json_scan_members_next(&members, &member))
-        if ((fault = change_member_read(change, &member, room)) != NULL)
+        if ((fault = change_member_read(change, &member, room, &resets_weight)) != NULL)
             return fault;
+    if (resets_weight && change->weight != 0)
+        return "reset_weight: cannot be combined with weight";
+    if (resets_weight)
+        change->weight = WEIGHT_REGISTERED;
     if (change->is_kept && change->state != HEALTH_UNHEALTHY)
         return "keep: is valid only with \"health\":\"unhealthy\"";
     bool is_empty = change->state == HEALTH_UNKNOWN &&
