@@ -45,16 +45,7 @@ paths:
             X-Aurora-Warning: {description: Reports a likely mistake or earlier maintenance, schema: {type: string}}
             X-Aurora-View: {$ref: "#/components/headers/View"}
             X-Aurora-Converged: {$ref: "#/components/headers/Converged"}
-          content:
-            application/json:
-              schema:
-                type: object
-                additionalProperties: false
-                required: [message, peer_id, ttl_expires]
-                properties:
-                  message: {type: string, enum: [Peer registered successfully]}
-                  peer_id: {$ref: "#/components/schemas/PeerId"}
-                  ttl_expires: {$ref: "#/components/schemas/Time"}
+          content: {application/json: {schema: {$ref: "#/components/schemas/Registered"}}}
         "400": {$ref: "#/components/responses/Malformed"}
         "401": {$ref: "#/components/responses/TokenNeeded"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -72,9 +63,7 @@ paths:
       x-right: register
       requestBody:
         required: true
-        content:
-          application/json:
-            schema: {type: object, required: [peer_id], properties: {peer_id: {$ref: "#/components/schemas/PeerId"}}}
+        content: {application/json: {schema: {$ref: "#/components/schemas/HeartbeatRequest"}}}
       responses:
         "200":
           description: The home node has renewed the lease
@@ -118,19 +107,7 @@ paths:
             X-Aurora-Converged: {$ref: "#/components/headers/Converged"}
             X-Aurora-Truncated: {$ref: "#/components/headers/Truncated"}
             ETag: {$ref: "#/components/headers/ETag"}
-          content:
-            application/json:
-              schema:
-                type: object
-                additionalProperties: false
-                required: [peers, count, timestamp, reputation_enabled]
-                properties:
-                  peers: {type: array, items: {$ref: "#/components/schemas/Peer"}}
-                  count: {type: integer}
-                  timestamp: {$ref: "#/components/schemas/Time"}
-                  reputation_enabled: {type: boolean}
-                  serving: {type: boolean, description: Present only with serving=true}
-                  complete: {type: boolean, description: "With serving=true: false if the list may lack peers"}
+          content: {application/json: {schema: {$ref: "#/components/schemas/PeerList"}}}
         "304": {description: The list has not changed}
         "400": {$ref: "#/components/responses/Malformed"}
         "503": {$ref: "#/components/responses/NotNow"}
@@ -142,13 +119,7 @@ paths:
       responses:
         "200":
           description: The node is running
-          content:
-            application/json:
-              schema:
-                type: object
-                additionalProperties: false
-                required: [status]
-                properties: {status: {type: string, enum: [healthy]}}
+          content: {application/json: {schema: {$ref: "#/components/schemas/NodeHealth"}}}
   /ready:
     get:
       operationId: getReadiness
@@ -222,17 +193,7 @@ paths:
             X-Aurora-Converged: {$ref: "#/components/headers/Converged"}
             X-Aurora-Truncated: {$ref: "#/components/headers/Truncated"}
             ETag: {$ref: "#/components/headers/ETag"}
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [peers, count, cursor]
-                properties:
-                  peers: {type: array, items: {$ref: "#/components/schemas/Record"}}
-                  count: {type: integer}
-                  cursor: {type: string, nullable: true}
-                  serving: {type: boolean, description: Present only with serving=true}
-                  complete: {type: boolean, description: "With serving=true: false if the list may lack peers"}
+          content: {application/json: {schema: {$ref: "#/components/schemas/RecordPage"}}}
         "304": {description: The list has not changed}
         "400": {$ref: "#/components/responses/Malformed"}
         "503": {$ref: "#/components/responses/NotNow"}
@@ -251,18 +212,7 @@ paths:
           headers:
             X-Aurora-Confirmed: {$ref: "#/components/headers/Confirmed"}
             X-Aurora-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}
-          content:
-            application/json:
-              schema:
-                allOf:
-                  - {$ref: "#/components/schemas/Record"}
-                  - {$ref: "#/components/schemas/Confirmation"}
-                  - type: object
-                    required: [lease_token, ttl_expires]
-                    properties:
-                      lease_token: {type: string}
-                      ttl_expires: {$ref: "#/components/schemas/Time"}
-                      warning: {type: string, description: Reports a likely mistake in the address or health check}
+          content: {application/json: {schema: {$ref: "#/components/schemas/Lease"}}}
         "400": {$ref: "#/components/responses/Malformed"}
         "401": {$ref: "#/components/responses/TokenNeeded"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -282,12 +232,7 @@ paths:
       responses:
         "200":
           description: The peer's record
-          content:
-            application/json:
-              schema:
-                allOf:
-                  - {$ref: "#/components/schemas/Record"}
-                  - {type: object, required: [statement], properties: {statement: {type: string, format: byte}}}
+          content: {application/json: {schema: {$ref: "#/components/schemas/SignedRecord"}}}
         "400": {$ref: "#/components/responses/Malformed"}
         "404": {$ref: "#/components/responses/UnknownPeer"}
         "503": {$ref: "#/components/responses/NotNow"}
@@ -307,16 +252,7 @@ paths:
           headers:
             X-Aurora-Confirmed: {$ref: "#/components/headers/Confirmed"}
             X-Aurora-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}
-          content:
-            application/json:
-              schema:
-                allOf:
-                  - {$ref: "#/components/schemas/Confirmation"}
-                  - type: object
-                    required: [message, peer_id]
-                    properties:
-                      message: {type: string, enum: [Peer deregistered]}
-                      peer_id: {$ref: "#/components/schemas/PeerId"}
+          content: {application/json: {schema: {$ref: "#/components/schemas/Deregistered"}}}
         "400": {$ref: "#/components/responses/Malformed"}
         "401": {$ref: "#/components/responses/TokenNeeded"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -340,12 +276,7 @@ paths:
           headers:
             X-Aurora-Confirmed: {$ref: "#/components/headers/Confirmed"}
             X-Aurora-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}
-          content:
-            application/json:
-              schema:
-                allOf:
-                  - {$ref: "#/components/schemas/Record"}
-                  - {$ref: "#/components/schemas/Confirmation"}
+          content: {application/json: {schema: {$ref: "#/components/schemas/UpdatedRecord"}}}
         "400": {$ref: "#/components/responses/Malformed"}
         "401": {$ref: "#/components/responses/TokenNeeded"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -425,24 +356,7 @@ paths:
           description: The servers, starting with this node's own STUN server. Each response has new credentials.
           headers:
             X-Aurora-Warning: {description: A public client got only private STUN addresses, schema: {type: string}}
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [ice_servers]
-                properties:
-                  ice_servers:
-                    type: array
-                    items:
-                      type: object
-                      required: [urls]
-                      properties:
-                        urls: {type: array, items: {type: string}}
-                        username: {type: string, description:
-                            "The TURN username, which consists of the expiry time and a client identifier"}
-                        credential: {type: string}
-                  expires_in: {type: integer, description: The number of seconds until the credentials expire}
-                  no_turn_because: {type: string, description: The reason why no TURN server is listed}
+          content: {application/json: {schema: {$ref: "#/components/schemas/IceServerList"}}}
         "503": {$ref: "#/components/responses/NotNow"}
   /v1/connect:
     get:
@@ -610,31 +524,14 @@ paths:
             "Comma-separated IDs of messages to acknowledge first", schema: {type: string}}
         - {name: peek, in: query, description: Returns unacknowledged messages without acknowledging them, schema: {type: boolean, default: false}}
         - {name: limit, in: query, description:
-            "The maximum number of messages to return", schema: {type: integer, minimum: 1}}
+            "The maximum number of messages to return", schema: {type: integer, format: int32, minimum: 1}}
         - {name: recent, in: query, description:
             "Returns the messages that were most recently acknowledged on this node, without waiting",
             schema: {type: boolean, default: false}}
       responses:
         "200":
           description: The oldest unacknowledged messages, up to about 1.3 MiB
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [messages]
-                properties:
-                  more: {type: boolean, description: Present and true if further messages are queued}
-                  messages:
-                    type: array
-                    items:
-                      type: object
-                      required: [message, from, sent, data]
-                      properties:
-                        message: {type: string, description: The message ID}
-                        from: {type: string}
-                        sent: {type: string, description: "The time at which the message was sent, in UTC"}
-                        attempts: {type: integer, description: How often the message has been rejected. Absent if never.}
-                        data: {}
+          content: {application/json: {schema: {$ref: "#/components/schemas/MessageList"}}}
         "400": {$ref: "#/components/responses/Malformed"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "503": {$ref: "#/components/responses/NotNow"}
@@ -648,7 +545,7 @@ paths:
       responses:
         "200": {description:
             "The number of messages deleted",
-            content: {application/json: {schema: {type: object, required: [deleted], properties: {deleted: {type: integer}}}}}}
+            content: {application/json: {schema: {$ref: "#/components/schemas/DeletedMessages"}}}}
         "401": {$ref: "#/components/responses/TokenNeeded"}
         "403": {$ref: "#/components/responses/Forbidden"}
   /v1/peers/{id}/messages/ack:
@@ -664,7 +561,7 @@ paths:
       requestBody:
         required: true
         content:
-          application/json: {schema: {type: object, required: [messages], properties: {messages: {type: array, items: {type: string}}}}}
+          application/json: {schema: {$ref: "#/components/schemas/Acknowledgement"}}
       responses:
         "204": {description: The messages are acknowledged}
         "400": {$ref: "#/components/responses/Malformed"}
@@ -682,14 +579,7 @@ paths:
       security: *tokens
       requestBody:
         required: true
-        content:
-          application/json:
-            schema:
-              type: object
-              required: [messages]
-              properties:
-                messages: {type: array, items: {type: string}}
-                delay: {type: integer, minimum: 0, maximum: 3600, description: "In seconds. The default is 1, and doubles with each rejection."}
+        content: {application/json: {schema: {$ref: "#/components/schemas/Rejection"}}}
       responses:
         "204": {description: The messages are rejected}
         "400": {$ref: "#/components/responses/Malformed"}
@@ -717,7 +607,7 @@ paths:
       responses:
         "200": {description:
             "The number of messages deleted",
-            content: {application/json: {schema: {type: object, required: [deleted], properties: {deleted: {type: integer}}}}}}
+            content: {application/json: {schema: {$ref: "#/components/schemas/DeletedMessages"}}}}
         "401": {$ref: "#/components/responses/TokenNeeded"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "404": {$ref: "#/components/responses/NotFound"}
@@ -751,14 +641,7 @@ paths:
       responses:
         "200":
           description: The message has reached every node that has subscribers
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [group, members]
-                properties:
-                  group: {type: string}
-                  members: {type: integer, description: The number of subscribers}
+          content: {application/json: {schema: {$ref: "#/components/schemas/Published"}}}
         "400": {$ref: "#/components/responses/Malformed"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "503": {$ref: "#/components/responses/NotNow"}
@@ -782,15 +665,7 @@ paths:
       responses: &catalogue
         "200":
           description: The catalogue, whose first entry describes the search endpoint
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [specVersion, host, entries]
-                properties:
-                  specVersion: {type: string, enum: ["1.0"]}
-                  host: {type: object, properties: {displayName: {type: string}}}
-                  entries: {type: array, items: {$ref: "#/components/schemas/CatalogueEntry"}}
+          content: {application/json: {schema: {$ref: "#/components/schemas/Catalogue"}}}
         "503": {$ref: "#/components/responses/NotNow"}
   /.well-known/ai-catalog.json:
     get:
@@ -807,44 +682,11 @@ paths:
       x-right: read
       requestBody:
         required: true
-        content:
-          application/json:
-            schema:
-              type: object
-              required: [query]
-              properties:
-                query:
-                  type: object
-                  required: [text]
-                  properties:
-                    text: {type: string, description: The query. The whole request can be up to 16 KiB.}
-                    filter:
-                      type: object
-                      description: Each filter is a string, or an array of strings of which one must match
-                      properties: {tags: {}, type: {}, publisher: {}}
-                      additionalProperties: false
-                pageSize: {type: integer, minimum: 1, default: 10, description:
-                    "The maximum number of results, up to 100"}
-                federation: {type: string}
+        content: {application/json: {schema: {$ref: "#/components/schemas/SearchRequest"}}}
       responses:
         "200":
           description: The results, with the best match first
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [results]
-                properties:
-                  results:
-                    type: array
-                    items:
-                      allOf:
-                        - {$ref: "#/components/schemas/CatalogueEntry"}
-                        - type: object
-                          required: [score, source]
-                          properties:
-                            score: {type: integer, minimum: 1, maximum: 100}
-                            source: {type: string, format: uri}
+          content: {application/json: {schema: {$ref: "#/components/schemas/SearchResults"}}}
         "400": {$ref: "#/components/responses/Malformed"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "503": {$ref: "#/components/responses/NotNow"}
@@ -932,16 +774,7 @@ paths:
       responses:
         "200":
           description: The nodes, sorted by name
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [members, count]
-                properties:
-                  members: {type: array, items: {$ref: "#/components/schemas/Member"}}
-                  count: {type: integer}
-                  trouble: {$ref: "#/components/schemas/Trouble"}
-                  outdated: {$ref: "#/components/schemas/Outdated"}
+          content: {application/json: {schema: {$ref: "#/components/schemas/MemberList"}}}
   "/v1/members/{name}":
     parameters: [{name: name, in: path, required: true, schema: {type: string}, description: The node's name or ID}]
     delete:
@@ -969,17 +802,7 @@ paths:
       responses:
         "200":
           description: The node's report
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [time_seconds, round_trip_ms, responses]
-                properties:
-                  time_seconds: {type: number, description: "That node's clock when this response was sent, in Unix time"}
-                  round_trip_ms: {type: number, description: The error of `time_seconds` is at most half of this}
-                  responses:
-                    type: object
-                    description: "`status`, `members` and `keys`: that node's responses to `GET /v1/status`, `/v1/members` and `/v1/keys`"
+          content: {application/json: {schema: {$ref: "#/components/schemas/MemberReport"}}}
         "401": {$ref: "#/components/responses/TokenNeeded"}
         "404": {$ref: "#/components/responses/NotFound"}
         default:
@@ -1002,18 +825,11 @@ paths:
         name, which is its hostname with a number added if the name is taken.
       requestBody:
         required: true
-        content:
-          application/json:
-            schema:
-              type: object
-              required: [question]
-              properties: {question: {type: string, description: 141 bytes in base64url}}
+        content: {application/json: {schema: {$ref: "#/components/schemas/InvitationRequest"}}}
       responses:
         "200":
           description: The cluster's keys, encrypted for the new node
-          content:
-            application/json:
-              schema: {type: object, required: [answer], properties: {answer: {type: string}}}
+          content: {application/json: {schema: {$ref: "#/components/schemas/AcceptedInvitation"}}}
         "400": {$ref: "#/components/responses/Malformed"}
         "404":
           description: The invitation does not exist or has expired
@@ -1068,27 +884,7 @@ paths:
       responses:
         "200":
           description: Identifiers of the keys; the keys themselves are never returned
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [node, has_keys, keys]
-                properties:
-                  node: {type: string}
-                  has_keys: {type: boolean}
-                  keys:
-                    type: array
-                    description: The first key is used to encrypt outgoing packets
-                    items:
-                      type: object
-                      required: [fingerprint, since]
-                      properties: {fingerprint: {type: string}, since: {type: string}}
-                  history:
-                    type: array
-                    description: The last 16 keys, including removed ones, and when this node first saw each
-                    items:
-                      type: object
-                      properties: {fingerprint: {type: string}, since: {type: string}}
+          content: {application/json: {schema: {$ref: "#/components/schemas/KeyList"}}}
         "401": {$ref: "#/components/responses/TokenNeeded"}
   /v1/tokens:
     get:
@@ -1100,26 +896,7 @@ paths:
       responses:
         "200":
           description: Details of the tokens; the tokens themselves are never returned
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [tokens]
-                properties:
-                  tokens:
-                    type: array
-                    items:
-                      type: object
-                      required: [id, name, rights, made, ends, revoked, outlives_key]
-                      properties:
-                        id: {type: string}
-                        name: {type: string, nullable: true}
-                        rights: {type: string, nullable: true}
-                        made: {type: string, nullable: true}
-                        ends: {type: string}
-                        revoked: {type: boolean}
-                        outlives_key: {type: boolean, description:
-                            "Whether the token stays valid after the cluster key is rotated"}
+          content: {application/json: {schema: {$ref: "#/components/schemas/TokenList"}}}
         "401": {$ref: "#/components/responses/TokenNeeded"}
         "403": {$ref: "#/components/responses/Forbidden"}
     post:
@@ -1130,35 +907,11 @@ paths:
       security: [{accessToken: []}]
       requestBody:
         required: true
-        content:
-          application/json:
-            schema:
-              type: object
-              required: [can]
-              properties:
-                can:
-                  type: array
-                  items: {type: string}
-                  description: >-
-                    The permissions to grant, such as read, register, register:ARCHETYPE, register:ARCHETYPE/ID,
-                    send, public or admin
-                for_seconds: {type: integer, minimum: 1, maximum: 34560000, default: 2592000}
-                name: {type: string, maxLength: 64}
+        content: {application/json: {schema: {$ref: "#/components/schemas/TokenRequest"}}}
       responses:
         "200":
           description: The new token and its details
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [token, id, name, rights, ends]
-                properties:
-                  token: {type: string}
-                  id: {type: string}
-                  name: {type: string}
-                  rights: {type: string}
-                  ends: {type: string}
-                  warning: {type: string, description: "Present if the token list is full, so that the token is not listed"}
+          content: {application/json: {schema: {$ref: "#/components/schemas/NewToken"}}}
         "400": {$ref: "#/components/responses/Malformed"}
         "401": {$ref: "#/components/responses/TokenNeeded"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -1200,19 +953,7 @@ paths:
       responses:
         "200":
           description: The 1,000 most common archetypes, in descending order
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [archetypes, count]
-                properties:
-                  archetypes:
-                    type: array
-                    items:
-                      type: object
-                      required: [name, peers]
-                      properties: {name: {type: string}, peers: {type: integer}}
-                  count: {type: integer, description: The total number of archetypes}
+          content: {application/json: {schema: {$ref: "#/components/schemas/ArchetypeList"}}}
   /v1/services:
     get:
       operationId: listServices
@@ -1225,14 +966,7 @@ paths:
           description: >-
             Up to 1,000 services, sorted by status (worst first) and name. If there are more, those with the best
             status are omitted.
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [services, count]
-                properties:
-                  services: {type: array, items: {$ref: "#/components/schemas/Service"}}
-                  count: {type: integer, description: "The total number of services, including omitted ones"}
+          content: {application/json: {schema: {$ref: "#/components/schemas/ServiceList"}}}
         "400": {$ref: "#/components/responses/Malformed"}
         "503": {$ref: "#/components/responses/NotNow"}
   "/v1/services/{name}":
@@ -1262,12 +996,7 @@ paths:
       security: [{accessToken: []}]
       requestBody:
         required: true
-        content:
-          application/json:
-            schema:
-              type: object
-              required: [expected]
-              properties: {expected: {type: integer, minimum: 0, maximum: 1000000}}
+        content: {application/json: {schema: {$ref: "#/components/schemas/Expectation"}}}
       responses:
         "200": {$ref: "#/components/responses/Told"}
         "400": {$ref: "#/components/responses/Malformed"}
@@ -1304,18 +1033,11 @@ paths:
       x-right: register
       requestBody:
         required: true
-        content:
-          application/json:
-            schema:
-              allOf:
-                - {$ref: "#/components/schemas/Registration"}
-                - {type: object, required: [exit], properties: {exit: {type: string, maxLength: 100}}}
+        content: {application/json: {schema: {$ref: "#/components/schemas/FailedStart"}}}
       responses:
         "200":
           description: The number of lost peers that the service now has
-          content:
-            application/json:
-              schema: {type: object, required: [lost], properties: {lost: {type: integer}}}
+          content: {application/json: {schema: {$ref: "#/components/schemas/LossCount"}}}
         "400": {$ref: "#/components/responses/Malformed"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "503": {$ref: "#/components/responses/NotNow"}
@@ -1329,9 +1051,7 @@ paths:
       responses:
         "200":
           description: The number of lost peers that the service had
-          content:
-            application/json:
-              schema: {type: object, required: [cleared], properties: {cleared: {type: integer}}}
+          content: {application/json: {schema: {$ref: "#/components/schemas/ClearedLosses"}}}
         "400": {$ref: "#/components/responses/Malformed"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "503": {$ref: "#/components/responses/NotNow"}
@@ -1373,37 +1093,7 @@ paths:
       responses:
         "200":
           description: The samples, oldest first. The last one is still incomplete.
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [seconds, samples]
-                properties:
-                  seconds: {type: integer}
-                  samples:
-                    type: array
-                    items:
-                      type: object
-                      required: [time, peers, archetypes, came, went, deaths, requests, mean_ms]
-                      properties:
-                        time: {type: string}
-                        peers: {type: integer}
-                        archetypes:
-                          type: array
-                          description: The most common archetypes
-                          items:
-                            type: object
-                            required: [name, peers]
-                            properties: {name: {type: string}, peers: {type: integer}}
-                        came: {type: integer}
-                        went: {type: integer}
-                        deaths: {type: integer}
-                        requests: {type: integer}
-                        refused: {type: integer, description:
-                            "Requests rejected with 429 and connections rejected with 503 because of a limit"}
-                        messages: {type: integer, description: Messages that were sent through this node and delivered}
-                        jobs: {type: integer, description: Jobs that were submitted to this node and answered}
-                        mean_ms: {type: number, nullable: true}
+          content: {application/json: {schema: {$ref: "#/components/schemas/History"}}}
   /v1/usage:
     get:
       operationId: getUsage
@@ -1416,48 +1106,7 @@ paths:
       responses:
         "200":
           description: The usage of this node only
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [since, clients, jobs, messages]
-                properties:
-                  since: {type: string, description: "The start of the counting period, at most an hour ago"}
-                  clients:
-                    type: array
-                    description: The 20 clients that sent the most requests
-                    items:
-                      type: object
-                      required: [address, token, requests]
-                      properties:
-                        address: {type: string, description: The source address of the client's latest request}
-                        token: {type: string, nullable: true, description: "The name of the client's access token"}
-                        requests: {type: integer, description: "An estimate, based on a sample of one request in 16"}
-                  jobs:
-                    type: array
-                    description: The last 64 jobs that were assigned to this node's workers, newest first
-                    items:
-                      type: object
-                      required: [time, peer_id, state]
-                      properties:
-                        time: {type: string}
-                        peer_id: {type: string, description: "The worker"}
-                        state: {type: string, enum: [running, answered, refused, failed, lost, returned]}
-                  messages:
-                    type: array
-                    description: Up to 50 peers that have messages queued on this node
-                    items:
-                      type: object
-                      required: [to, waiting, oldest]
-                      properties: {to: {type: string}, waiting: {type: integer}, oldest: {type: string}}
-                  launch:
-                    type: object
-                    description: How the node was started. The console uses this in the commands that it suggests
-                    properties:
-                      data: {type: string, nullable: true, description: The data directory}
-                      config: {type: string, nullable: true, description: The configuration file}
-                      unit: {type: string, nullable: true, description: The systemd unit}
-                      user_unit: {type: boolean, description: "Whether the unit needs `systemctl --user`"}
+          content: {application/json: {schema: {$ref: "#/components/schemas/Usage"}}}
   /v1/jobs:
     get:
       operationId: listJobs
@@ -1474,28 +1123,7 @@ paths:
       responses:
         "200":
           description: The waiting jobs, without their contents
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [jobs, count, cursor]
-                properties:
-                  jobs:
-                    type: array
-                    items:
-                      type: object
-                      required: [job, since, from, address]
-                      properties:
-                        job: {type: string, description: The job's number on this node}
-                        since: {type: string, description: The time at which this node received the job}
-                        from: {type: string, nullable: true, description: "The caller's name, if it gave one"}
-                        address: {type: string, nullable: true, description: The caller's address}
-                        to: {type: string, description: The worker that the job is addressed to}
-                        query: {type: string, description:
-                            "The filter that selects a worker, as for /discover. Present instead of `to`."}
-                  count: {type: integer, description: The number of waiting jobs on this page and all later pages}
-                  cursor: {type: string, nullable: true, description:
-                      "The cursor for the next page, or null on the last page"}
+          content: {application/json: {schema: {$ref: "#/components/schemas/JobPage"}}}
         "400": {$ref: "#/components/responses/Malformed"}
   /v1/events:
     get:
@@ -1508,32 +1136,7 @@ paths:
           description: >-
             The events that this node has observed, including those from before its last restart. It keeps 512
             events about nodes and 512 about peers.
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [nodes, peers]
-                properties:
-                  nodes:
-                    type: array
-                    description: Node events, oldest first. /v1/why has the details.
-                    items: {$ref: "#/components/schemas/Event"}
-                  peers:
-                    type: array
-                    description: Groups of peers that had the same event, for the same reason, on the same node
-                    items:
-                      type: object
-                      required: [time, until, event, node, count, peer_id]
-                      properties:
-                        time: {$ref: "#/components/schemas/Time"}
-                        until: {$ref: "#/components/schemas/Time"}
-                        event: {type: string, enum: [peer.up, peer.moved, peer.down]}
-                        reason: {type: string, enum: [left, expired, home-dead, moved, swept]}
-                        check_failed: {$ref: "#/components/schemas/CheckFailed"}
-                        failed: {$ref: "#/components/schemas/ProgramFailed"}
-                        node: {type: string, description: "The peers' home node, or the previous one if they moved"}
-                        count: {type: integer}
-                        peer_id: {type: string, description: One peer from the group}
+          content: {application/json: {schema: {$ref: "#/components/schemas/EventList"}}}
   /v1/prometheus:
     get:
       operationId: listPrometheusTargets
@@ -1555,12 +1158,7 @@ paths:
             application/json:
               schema:
                 type: array
-                items:
-                  type: object
-                  required: [targets, labels]
-                  properties:
-                    targets: {type: array, items: {type: string}}
-                    labels: {type: object, additionalProperties: {type: string}}
+                items: {$ref: "#/components/schemas/PrometheusTarget"}
         "503":
           description: This node's copy of the registry is incomplete
           content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
@@ -1571,7 +1169,7 @@ paths:
       summary: List all services with their tags
       x-right: read
       parameters: &consulParameters
-        - {name: index, in: query, schema: {type: integer}, description: Wait for a change since this X-Consul-Index}
+        - {name: index, in: query, schema: {type: integer, format: int64}, description: Wait for a change since this X-Consul-Index}
         - {name: wait, in: query, schema: {type: string}, description: "How long to wait, such as 30s"}
         - {name: passing, in: query, schema: {type: boolean}}
         - {name: tag, in: query, schema: {type: array, items: {type: string}}}
@@ -1743,9 +1341,7 @@ paths:
       responses:
         "200":
           description: The same format as in Consul
-          content:
-            application/json:
-              schema: {type: object, properties: {Config: {type: object}}}
+          content: {application/json: {schema: {$ref: "#/components/schemas/ConsulAgent"}}}
   /v1/traefik:
     get:
       tags: [v1]
@@ -1765,7 +1361,7 @@ paths:
       responses:
         "200":
           description: One service for each archetype that has a matching peer with a port
-          content: {application/json: {schema: {type: object, properties: {http: {type: object}}}}}
+          content: {application/json: {schema: {$ref: "#/components/schemas/TraefikConfiguration"}}}
         "400": {$ref: "#/components/responses/Malformed"}
         "503": {$ref: "#/components/responses/NotNow"}
   "/v1/traefik/{archetypes}":
@@ -1789,7 +1385,7 @@ paths:
       responses:
         "200":
           description: One service for each archetype
-          content: {application/json: {schema: {type: object, properties: {http: {type: object}}}}}
+          content: {application/json: {schema: {$ref: "#/components/schemas/TraefikConfiguration"}}}
         "400": {$ref: "#/components/responses/Malformed"}
         "503": {$ref: "#/components/responses/NotNow"}
   "/v1/why/{name}":
@@ -1810,19 +1406,7 @@ paths:
             The events, oldest first. A node keeps its last 4,096 events. It also keeps the first 128 peer removals
             of each hour for at least 32 hours (up to 32 with the same reason and first archetype), and the last
             1,024 other removals.
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [about, events, count]
-                properties:
-                  about: {type: string}
-                  peer: {type: object}
-                  last: {type: object, description: The last registration of a peer that has been removed}
-                  node: {type: object}
-                  events: {type: array, items: {$ref: "#/components/schemas/Event"}}
-                  count: {type: integer}
-                  trouble: {$ref: "#/components/schemas/Trouble"}
+          content: {application/json: {schema: {$ref: "#/components/schemas/Explanation"}}}
         "404": {$ref: "#/components/responses/NotFound"}
   /metrics:
     get:
@@ -1951,9 +1535,10 @@ components:
       name: wait
       in: query
       description: >-
-        The nodes that must show the write before the response is sent. A number includes this node, and 0 means none.
+        The nodes that must show the write before the response is sent: `none`, `nearby`, `all` or a number.
+        A number includes this node, and 0 means none.
         The default is the node's --write-wait, normally nearby. The write also succeeds if some nodes do not confirm.
-      schema: {oneOf: [{type: string, enum: [none, nearby, all]}, {type: integer, minimum: 0}]}
+      schema: {type: string, pattern: "^(none|nearby|all|[0-9]+)$"}
     IfNoneMatch: {name: If-None-Match, in: header, schema: {type: string}}
 
   requestBodies:
@@ -1966,7 +1551,7 @@ components:
     Converged:
       description: Whether this node's copy of the registry is complete, as far as it can tell
       schema: {type: string, enum: ["true", "false"]}
-    Confirmed: {description: "The number of nodes that show the write, including this one", schema: {type: integer}}
+    Confirmed: {description: "The number of nodes that show the write, including this one", schema: {type: integer, format: int32}}
     Unconfirmed:
       description: >-
         The percent-encoded, comma-separated names of the nodes that did not confirm, if wait=all or wait=N was not
@@ -1976,12 +1561,12 @@ components:
     ETag: {description:
         "Stays the same until the matching peers or the query change. Timestamps do not affect it.",
         schema: {type: string}}
-    RetryAfter: {description: The number of seconds to wait before retrying, schema: {type: integer}}
+    RetryAfter: {description: The number of seconds to wait before retrying, schema: {type: integer, format: int32}}
 
   responses:
     Told:
       description: The change is being propagated to all nodes
-      content: {application/json: {schema: {type: object, required: [message], properties: {message: {type: string}}}}}
+      content: {application/json: {schema: {$ref: "#/components/schemas/AcceptedChange"}}}
     Malformed:
       description: The request is malformed; the error names the invalid field
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
@@ -1998,12 +1583,7 @@ components:
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     UnknownPeer:
       description: The peer is not registered
-      content:
-        application/json:
-          schema:
-            type: object
-            required: [error, peer_id]
-            properties: {error: {type: string, enum: [unknown peer]}, peer_id: {$ref: "#/components/schemas/PeerId"}}
+      content: {application/json: {schema: {$ref: "#/components/schemas/UnknownPeerError"}}}
     OldVersion:
       description: peer_version is not greater than the current version
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
@@ -2051,7 +1631,7 @@ components:
       properties:
         peers: {type: array, items: {$ref: "#/components/schemas/Record"}}
         more: {type: boolean, description: Whether another page follows}
-        count: {type: integer, description: The number of peers on this page}
+        count: {type: integer, format: int32, description: The number of peers on this page}
         node: {type: string}
         reason: {type: string, enum: [new, other-node, too-old]}
         complete: {type: boolean, description: "On the last page: false if the list may lack peers"}
@@ -2060,7 +1640,7 @@ components:
       type: object
       description: The data of a `resumed` event
       required: [node, missed]
-      properties: {node: {type: string}, missed: {type: integer, description:
+      properties: {node: {type: string}, missed: {type: integer, format: int64, description:
           "The number of missed events, which follow immediately"}}
     WatchPeer:
       type: object
@@ -2087,7 +1667,7 @@ components:
       type: object
       description: The data of a `home` event. All peers with this home and epoch now have this status.
       required: [home, epoch, status]
-      properties: {home: {type: string}, epoch: {type: integer}, status: {type: string, enum: [live, orphaned]}}
+      properties: {home: {type: string}, epoch: {type: integer, format: int64}, status: {type: string, enum: [live, orphaned]}}
     WatchDropped:
       type: object
       description: The data of a `dropped` event, which ends the stream
@@ -2095,7 +1675,7 @@ components:
       properties:
         reason: {type: string, enum: [too-slow, too-large], description:
             "`too-large` occurs only with a public token, if more than 1,000 peers match"}
-        behind: {type: integer, description: "With `too-slow`, the number of changes that the client had not read"}
+        behind: {type: integer, format: int64, description: "With `too-slow`, the number of changes that the client had not read"}
         error: {type: string, description: "With `too-large`, a description of the limit"}
     Error:
       type: object
@@ -2123,6 +1703,7 @@ components:
       example: "2026-11-22T12:05:00.123456"
     Registration:
       type: object
+      description: Nodes also accept `port` and `ttl_seconds` as strings, such as "8080".
       required: [peer_id, port]
       properties:
         peer_id: {$ref: "#/components/schemas/PeerId"}
@@ -2138,7 +1719,7 @@ components:
         health_is_fallback: {type: boolean, description: Applies the health in `health_report` only if the peer does not exist}
         maintenance_is_fallback: {type: boolean, description: Applies the maintenance in `health_report` only if the peer does not exist}
         ip: {type: string, description: "An alias of `address`, for older clients"}
-        port: {oneOf: [{type: integer, minimum: 0, maximum: 65535}, {type: string, pattern: '^\d{1,5}(\.0)?$'}], description:
+        port: {type: integer, minimum: 0, maximum: 65535, description:
             "The peer's port, or 0 if it accepts no connections"}
         archetypes: {type: array, nullable: true, maxItems: 16, items: {type: string, minLength: 1, maxLength: 64}, description:
             "Up to 16 service names or tags, of up to 64 bytes each. The default is none."}
@@ -2147,9 +1728,10 @@ components:
         ttl_seconds:
           description: >-
             How long the peer stays listed without a heartbeat, from 10 to 86,400. The default is the node's `--ttl`.
-          oneOf:
-            - {type: integer, nullable: true, minimum: 10, maximum: 86400}
-            - {type: string, pattern: '^\d{2,5}(\.0)?$'}
+          type: integer
+          nullable: true
+          minimum: 10
+          maximum: 86400
         weight: {type: integer, nullable: true, minimum: 1, maximum: 1000, description:
             "The peer's relative share of the traffic: 1 (the default) to 1,000. Any other value is ignored, with a
             warning."}
@@ -2184,7 +1766,7 @@ components:
         health_report: {$ref: "#/components/schemas/HealthReport"}
         public_key: {type: string, pattern: "^[0-9a-f]{64}$", description:
             "The key of a self-certifying ID, in hex"}
-        peer_version: {type: integer, minimum: 1, description:
+        peer_version: {type: integer, format: int64, minimum: 1, description:
             "For a self-certifying ID, a number that increases with every change"}
         signature: {type: string, pattern: "^[0-9A-Fa-f]{128}$", description:
             "For a self-certifying ID, the peer's signature in hex"}
@@ -2192,7 +1774,7 @@ components:
       type: object
       required: [confirmed]
       properties:
-        confirmed: {type: integer, description: "The number of nodes that show the write, including this one"}
+        confirmed: {type: integer, format: int32, description: "The number of nodes that show the write, including this one"}
         unconfirmed:
           type: array
           items: {type: string}
@@ -2207,10 +1789,11 @@ components:
         timestamp: {$ref: "#/components/schemas/Time"}
         ttl_expires: {$ref: "#/components/schemas/Time"}
     LastSeen:
-      allOf: [{$ref: "#/components/schemas/Time"}]
+      type: string
+      pattern: ^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}$
       description: >-
         On the home node, the time of the last heartbeat. On other nodes, the last time at which the home node was
-        known to be alive.
+        known to be alive. It is in UTC, without a time zone.
     Peer:
       type: object
       additionalProperties: false
@@ -2218,7 +1801,7 @@ components:
       properties:
         peer_id: {$ref: "#/components/schemas/PeerId"}
         address: {type: string}
-        port: {type: integer}
+        port: {type: integer, format: int32}
         archetypes: {type: array, items: {type: string}}
         last_seen: {$ref: "#/components/schemas/LastSeen"}
         metadata: {type: object}
@@ -2230,7 +1813,7 @@ components:
           enum: [healthy, unhealthy, unknown]
           description: Present only with the health or with_health parameter
         status: {type: string, enum: [live, orphaned], description: Present only with with_health=true}
-        weight: {type: integer, description: Present only with with_health=true and if the peer has a weight}
+        weight: {type: integer, format: int32, description: Present only with with_health=true and if the peer has a weight}
         health_reason: &health_reason {type: string, description: The reason why the peer is unhealthy}
         maintenance: &maintenance {type: boolean, description: Present while the peer is in maintenance}
         check: &check {type: string, description: "The target of the health check, such as tcp://192.0.2.7:5432"}
@@ -2246,7 +1829,9 @@ components:
         health: {type: string, enum: [healthy, unhealthy]}
         keep: {type: boolean, description: Keeps an unhealthy report when the peer registers again}
         maintenance: {type: boolean, description: Starts or ends maintenance. A registration can only start it.}
-        weight: {oneOf: [{type: integer, minimum: 1, maximum: 1000}, {type: string, enum: [default]}], description: Overrides the registration's weight}
+        weight: {type: integer, minimum: 1, maximum: 1000, description: Overrides the registration's weight}
+        reset_weight: {type: boolean, description:
+            'Restores the weight of the registration. Nodes before 1.9.0 accept only the equivalent `"weight":"default"`.'}
         reason: {type: string, maxLength: 100}
     Reputation:
       type: object
@@ -2259,7 +1844,7 @@ components:
         note: {type: string, description: A human-readable summary of the reputation}
         jobs: {type: integer, minimum: 0, maximum: 100, description: The number of recent jobs on record}
         answered: {type: integer, minimum: 0, maximum: 100}
-        usual_ms: {type: integer, nullable: true, description:
+        usual_ms: {type: integer, format: int64, nullable: true, description:
             "The median duration of the answered jobs, or null if there are none"}
         confidence: {type: number, minimum: 0, maximum: 1, description:
             "How much evidence supports the score. It decays over a week without jobs."}
@@ -2285,7 +1870,7 @@ components:
       properties:
         peer_id: {$ref: "#/components/schemas/PeerId"}
         address: {type: string}
-        port: {type: integer}
+        port: {type: integer, format: int32}
         archetypes: {type: array, items: {type: string}}
         last_seen: {$ref: "#/components/schemas/LastSeen"}
         metadata: {type: object}
@@ -2313,20 +1898,20 @@ components:
           allOf: [{$ref: "#/components/schemas/Reputation"}]
           description: Absent until the peer has had a job
         issued_by: {type: string, enum: [self, home], description: The signer of the record}
-        expires_in: {type: integer, nullable: true, description:
+        expires_in: {type: integer, format: int32, nullable: true, description:
             "The number of seconds until the lease expires, or null if this node is not the home node"}
-        ttl_seconds: {type: integer}
-        weight: {type: integer, description: Present if the peer has a weight}
+        ttl_seconds: {type: integer, format: int32}
+        weight: {type: integer, format: int32, description: Present if the peer has a weight}
         permanent: {type: boolean, description: Present if the peer stays registered while its check fails}
         weight_reason: {type: string, description: Present if an operator has set the weight}
         maintenance_machine: {type: string, description: The node's name if only the peer's machine is in maintenance}
         registered_at: {$ref: "#/components/schemas/Time"}
         has_token: {type: boolean, description: Whether changes require the lease token}
-        epoch: {type: integer, description: "The home node's epoch, which increases each time it restarts"}
-        version: {type: integer, description: The record's position in the home node's log}
+        epoch: {type: integer, format: int64, description: "The home node's epoch, which increases each time it restarts"}
+        version: {type: integer, format: int64, description: The record's position in the home node's log}
         signature: {type: string, pattern: "^[0-9a-f]{128}$"}
         public_key: {type: string}
-        peer_version: {type: integer}
+        peer_version: {type: integer, format: int64}
         peer_signature: {type: string}
     Member:
       type: object
@@ -2349,12 +1934,12 @@ components:
             "All the gossip addresses that the member advertises"}
         http: {type: string}
         zone: {type: string}
-        epoch: {type: integer}
-        incarnation: {type: integer}
+        epoch: {type: integer, format: int64}
+        incarnation: {type: integer, format: int64}
         rtt_ms: {type: number, nullable: true}
         release: {type: string, nullable: true, description: "The member's Aurora version, or null if it reports none"}
-        protocol: {type: integer, description: The highest protocol version that the member supports}
-        protocol_oldest: {type: integer, description:
+        protocol: {type: integer, format: int32, description: The highest protocol version that the member supports}
+        protocol_oldest: {type: integer, format: int32, description:
             "The oldest protocol version that can read everything the member sends"}
         self: {type: boolean}
         cause: {type: string, nullable: true, description:
@@ -2375,21 +1960,21 @@ components:
       properties:
         name: {type: string}
         id: {type: string}
-        epoch: {type: integer}
-        version: {type: integer, description: The latest log version that this node has applied}
-        count: {type: integer, description: The number of live records in the log}
-        peers: {type: integer, description: The number of listed peers with this home node}
+        epoch: {type: integer, format: int64}
+        version: {type: integer, format: int64, description: The latest log version that this node has applied}
+        count: {type: integer, format: int32, description: The number of live records in the log}
+        peers: {type: integer, format: int32, description: The number of listed peers with this home node}
         state:
           type: string
           enum: [proved, behind, diverged]
           description: >-
             `proved`: this node's copy matches what the home node signed. `behind`: it is fetching missing entries.
             `diverged`: it is repairing its copy.
-        behind_by: {type: integer}
+        behind_by: {type: integer, format: int64}
         equivocating: {type: boolean, description:
             "Whether the home node has signed two different log heads with the same version"}
         standing: {type: string, enum: [vouches, doubted, gone]}
-        grace_seconds: {type: integer, description:
+        grace_seconds: {type: integer, format: int32, description:
             "The maximum time for which the peers of a dead or departed node stay listed"}
     Outdated:
       type: object
@@ -2413,43 +1998,29 @@ components:
         ok: {type: boolean, description: Whether the status is 200}
         error: {type: string, description: Why `ok` is false}
         complete: {type: boolean, description: False if the node is not ready or has not reached its cluster}
-        critical: {type: integer, description: The number of critical problems}
-        warnings: {type: integer, description: The number of other problems}
+        critical: {type: integer, format: int32, description: The number of critical problems}
+        warnings: {type: integer, format: int32, description: The number of other problems}
         truncated: {type: boolean, description: "Problems are omitted, and the numbers may be too low"}
         problems:
           type: array
           description: Up to 256 problems, sorted by severity (critical first) and start
-          items:
-            type: object
-            required: [severity, kind, name, status, summary, machine, cause, next_step, since, duration_s]
-            properties:
-              severity: {type: string, enum: [critical, warning]}
-              kind: {type: string, enum: [service, node]}
-              name: {type: string}
-              status: {type: string, description: "The service's status, or the node's state or fault, such as `disk-failing`"}
-              summary: {type: string}
-              machine: {type: string, nullable: true, description: The name of the machine's node}
-              cause: {type: string, nullable: true}
-              next_step: {type: string}
-              since: {type: string, description: "When the problem began, or else when this node first saw it (UTC)"}
-              duration_s: {type: integer}
-              failures: {type: integer, description: How often the service has failed without five quiet minutes}
+          items: {$ref: "#/components/schemas/Problem"}
     Service:
       type: object
       required: [name, status, healthy, unknown, failing, maintenance]
       properties:
         name: {type: string, description: The archetype}
         status: {type: string, enum: [down, degraded, maintenance, up, absent]}
-        healthy: {type: integer}
-        unknown: {type: integer, description: Peers without a check result or health report}
-        failing: {type: integer, description: Unhealthy peers that are not in maintenance}
-        maintenance: {type: integer}
-        lost: {type: integer, description: "Peers that ended without a planned stop, and have not been replaced"}
+        healthy: {type: integer, format: int32}
+        unknown: {type: integer, format: int32, description: Peers without a check result or health report}
+        failing: {type: integer, format: int32, description: Unhealthy peers that are not in maintenance}
+        maintenance: {type: integer, format: int32}
+        lost: {type: integer, format: int32, description: "Peers that ended without a planned stop, and have not been replaced"}
         last_loss: {$ref: "#/components/schemas/Loss"}
         outage: {$ref: "#/components/schemas/Loss"}
         failure: {$ref: "#/components/schemas/Loss"}
-        expected: {type: integer, description: Only for a known service}
-        missing: {type: integer, description: "`expected` minus the healthy and unknown peers, and at least 0"}
+        expected: {type: integer, format: int32, description: Only for a known service}
+        missing: {type: integer, format: int32, description: "`expected` minus the healthy and unknown peers, and at least 0"}
         losses:
           type: array
           description: Only for a single service; the newest comes first
@@ -2462,6 +2033,7 @@ components:
             properties: {peer_id: {$ref: "#/components/schemas/PeerId"}, machine: {type: string}}
         losses_total:
           type: integer
+          format: int64
           description: Only on request. How many peers have ended without a planned stop since this node started
         departures:
           type: array
@@ -2493,7 +2065,7 @@ components:
         cluster: {type: string}
         zone: {type: string}
         version: {type: string}
-        epoch: {type: integer}
+        epoch: {type: integer, format: int64}
         http: {type: string}
         open_to:
           type: string
@@ -2524,6 +2096,7 @@ components:
             "The time at which the node began to catch up, or null if it has converged or is isolated"}
         refused:
           type: integer
+          format: int64
           description: >-
             The number of requests rejected with 429 and connections rejected with 503. It resets after five minutes
             without a rejection.
@@ -2546,7 +2119,7 @@ components:
             type: object
             properties:
               time: {$ref: "#/components/schemas/Time"}
-              age_seconds: {type: integer}
+              age_seconds: {type: integer, format: int32}
               level: {type: string, enum: [warning, error]}
               event: {type: string}
               message: {type: string}
@@ -2555,16 +2128,16 @@ components:
                 additionalProperties: true
                 description: The log line's fields, without those about tokens, clients and messages
         view: {type: string}
-        peers: {type: integer}
-        peers_unhealthy: {type: integer, description: "The number of unhealthy peers, including those in maintenance"}
-        services_with_losses: {type: integer}
-        services_down: {type: integer, description: The number of services whose status in /v1/services is `down`}
-        services_missing: {type: integer, description: The number of known services that lack an instance}
-        members: {type: integer}
-        members_alive: {type: integer}
+        peers: {type: integer, format: int32}
+        peers_unhealthy: {type: integer, format: int32, description: "The number of unhealthy peers, including those in maintenance"}
+        services_with_losses: {type: integer, format: int32}
+        services_down: {type: integer, format: int32, description: The number of services whose status in /v1/services is `down`}
+        services_missing: {type: integer, format: int32, description: The number of known services that lack an instance}
+        members: {type: integer, format: int32}
+        members_alive: {type: integer, format: int32}
         homes: {type: array, items: {$ref: "#/components/schemas/Home"}}
-        load: {type: object, additionalProperties: {type: integer}}
-        limits: {type: object, additionalProperties: {type: integer}}
+        load: {type: object, additionalProperties: {type: integer, format: int64}}
+        limits: {type: object, additionalProperties: {type: integer, format: int64}}
     Event:
       type: object
       required: [time, event, text]
@@ -2580,6 +2153,417 @@ components:
         former_home: {type: string, description: "In peer.update, the previous home node of a peer that has moved"}
         node: {type: string}
         by: {type: string}
-        epoch: {type: integer}
-        version: {type: integer}
-        incarnation: {type: integer}
+        epoch: {type: integer, format: int64}
+        version: {type: integer, format: int64}
+        incarnation: {type: integer, format: int64}
+    Registered:
+      type: object
+      additionalProperties: false
+      required: [message, peer_id, ttl_expires]
+      properties:
+        message: {type: string, enum: [Peer registered successfully]}
+        peer_id: {$ref: "#/components/schemas/PeerId"}
+        ttl_expires: {$ref: "#/components/schemas/Time"}
+    PeerList:
+      type: object
+      additionalProperties: false
+      required: [peers, count, timestamp, reputation_enabled]
+      properties:
+        peers: {type: array, items: {$ref: "#/components/schemas/Peer"}}
+        count: {type: integer, format: int32}
+        timestamp: {$ref: "#/components/schemas/Time"}
+        reputation_enabled: {type: boolean}
+        serving: {type: boolean, description: Present only with serving=true}
+        complete: {type: boolean, description: "With serving=true: false if the list may lack peers"}
+    NodeHealth:
+      type: object
+      additionalProperties: false
+      required: [status]
+      properties: {status: {type: string, enum: [healthy]}}
+    RecordPage:
+      type: object
+      required: [peers, count, cursor]
+      properties:
+        peers: {type: array, items: {$ref: "#/components/schemas/Record"}}
+        count: {type: integer, format: int32}
+        cursor: {type: string, nullable: true}
+        serving: {type: boolean, description: Present only with serving=true}
+        complete: {type: boolean, description: "With serving=true: false if the list may lack peers"}
+    Lease:
+      allOf:
+        - {$ref: "#/components/schemas/Record"}
+        - {$ref: "#/components/schemas/Confirmation"}
+        - type: object
+          required: [lease_token, ttl_expires]
+          properties:
+            lease_token: {type: string}
+            ttl_expires: {$ref: "#/components/schemas/Time"}
+            warning: {type: string, description: Reports a likely mistake in the address or health check}
+    SignedRecord:
+      allOf:
+        - {$ref: "#/components/schemas/Record"}
+        - {type: object, required: [statement], properties: {statement: {type: string, format: byte}}}
+    Deregistered:
+      allOf:
+        - {$ref: "#/components/schemas/Confirmation"}
+        - type: object
+          required: [message, peer_id]
+          properties:
+            message: {type: string, enum: [Peer deregistered]}
+            peer_id: {$ref: "#/components/schemas/PeerId"}
+    UpdatedRecord:
+      allOf:
+        - {$ref: "#/components/schemas/Record"}
+        - {$ref: "#/components/schemas/Confirmation"}
+    IceServerList:
+      type: object
+      required: [ice_servers]
+      properties:
+        ice_servers:
+          type: array
+          items: {$ref: "#/components/schemas/IceServer"}
+        expires_in: {type: integer, format: int32, description: The number of seconds until the credentials expire}
+        no_turn_because: {type: string, description: The reason why no TURN server is listed}
+    MessageList:
+      type: object
+      required: [messages]
+      properties:
+        more: {type: boolean, description: Present and true if further messages are queued}
+        messages:
+          type: array
+          items: {$ref: "#/components/schemas/Message"}
+    DeletedMessages: {type: object, required: [deleted], properties: {deleted: {type: integer, format: int32}}}
+    Published:
+      type: object
+      required: [group, members]
+      properties:
+        group: {type: string}
+        members: {type: integer, format: int32, description: The number of subscribers}
+    Catalogue:
+      type: object
+      required: [specVersion, host, entries]
+      properties:
+        specVersion: {type: string, enum: ["1.0"]}
+        host: {type: object, properties: {displayName: {type: string}}}
+        entries: {type: array, items: {$ref: "#/components/schemas/CatalogueEntry"}}
+    SearchResults:
+      type: object
+      required: [results]
+      properties:
+        results:
+          type: array
+          items: {$ref: "#/components/schemas/SearchResult"}
+    MemberList:
+      type: object
+      required: [members, count]
+      properties:
+        members: {type: array, items: {$ref: "#/components/schemas/Member"}}
+        count: {type: integer, format: int32}
+        trouble: {$ref: "#/components/schemas/Trouble"}
+        outdated: {$ref: "#/components/schemas/Outdated"}
+    MemberReport:
+      type: object
+      required: [time_seconds, round_trip_ms, responses]
+      properties:
+        time_seconds: {type: number, description: "That node's clock when this response was sent, in Unix time"}
+        round_trip_ms: {type: number, description: The error of `time_seconds` is at most half of this}
+        responses:
+          type: object
+          description: "`status`, `members` and `keys`: that node's responses to `GET /v1/status`, `/v1/members` and `/v1/keys`"
+    AcceptedInvitation: {type: object, required: [answer], properties: {answer: {type: string}}}
+    KeyList:
+      type: object
+      required: [node, has_keys, keys]
+      properties:
+        node: {type: string}
+        has_keys: {type: boolean}
+        keys:
+          type: array
+          description: The first key is used to encrypt outgoing packets
+          items:
+            type: object
+            required: [fingerprint, since]
+            properties: {fingerprint: {type: string}, since: {type: string}}
+        history:
+          type: array
+          description: The last 16 keys, including removed ones, and when this node first saw each
+          items:
+            type: object
+            properties: {fingerprint: {type: string}, since: {type: string}}
+    TokenList:
+      type: object
+      required: [tokens]
+      properties:
+        tokens:
+          type: array
+          items: {$ref: "#/components/schemas/Token"}
+    NewToken:
+      type: object
+      required: [token, id, name, rights, ends]
+      properties:
+        token: {type: string}
+        id: {type: string}
+        name: {type: string}
+        rights: {type: string}
+        ends: {type: string}
+        warning: {type: string, description: "Present if the token list is full, so that the token is not listed"}
+    ArchetypeList:
+      type: object
+      required: [archetypes, count]
+      properties:
+        archetypes:
+          type: array
+          items:
+            type: object
+            required: [name, peers]
+            properties: {name: {type: string}, peers: {type: integer, format: int32}}
+        count: {type: integer, format: int32, description: The total number of archetypes}
+    ServiceList:
+      type: object
+      required: [services, count]
+      properties:
+        services: {type: array, items: {$ref: "#/components/schemas/Service"}}
+        count: {type: integer, format: int32, description: "The total number of services, including omitted ones"}
+    LossCount: {type: object, required: [lost], properties: {lost: {type: integer, format: int32}}}
+    ClearedLosses: {type: object, required: [cleared], properties: {cleared: {type: integer, format: int32}}}
+    History:
+      type: object
+      required: [seconds, samples]
+      properties:
+        seconds: {type: integer, format: int32}
+        samples:
+          type: array
+          items:
+            type: object
+            required: [time, peers, archetypes, came, went, deaths, requests, mean_ms]
+            properties:
+              time: {type: string}
+              peers: {type: integer, format: int32}
+              archetypes:
+                type: array
+                description: The most common archetypes
+                items:
+                  type: object
+                  required: [name, peers]
+                  properties: {name: {type: string}, peers: {type: integer, format: int32}}
+              came: {type: integer, format: int64}
+              went: {type: integer, format: int64}
+              deaths: {type: integer, format: int64}
+              requests: {type: integer, format: int64}
+              refused: {type: integer, format: int64, description:
+                  "Requests rejected with 429 and connections rejected with 503 because of a limit"}
+              messages: {type: integer, format: int64, description: Messages that were sent through this node and delivered}
+              jobs: {type: integer, format: int64, description: Jobs that were submitted to this node and answered}
+              mean_ms: {type: number, nullable: true}
+    Usage:
+      type: object
+      required: [since, clients, jobs, messages]
+      properties:
+        since: {type: string, description: "The start of the counting period, at most an hour ago"}
+        clients:
+          type: array
+          description: The 20 clients that sent the most requests
+          items:
+            type: object
+            required: [address, token, requests]
+            properties:
+              address: {type: string, description: The source address of the client's latest request}
+              token: {type: string, nullable: true, description: "The name of the client's access token"}
+              requests: {type: integer, format: int64, description: "An estimate, based on a sample of one request in 16"}
+        jobs:
+          type: array
+          description: The last 64 jobs that were assigned to this node's workers, newest first
+          items:
+            type: object
+            required: [time, peer_id, state]
+            properties:
+              time: {type: string}
+              peer_id: {type: string, description: "The worker"}
+              state: {type: string, enum: [running, answered, refused, failed, lost, returned]}
+        messages:
+          type: array
+          description: Up to 50 peers that have messages queued on this node
+          items:
+            type: object
+            required: [to, waiting, oldest]
+            properties: {to: {type: string}, waiting: {type: integer, format: int32}, oldest: {type: string}}
+        launch:
+          type: object
+          description: How the node was started. The console uses this in the commands that it suggests
+          properties:
+            data: {type: string, nullable: true, description: The data directory}
+            config: {type: string, nullable: true, description: The configuration file}
+            unit: {type: string, nullable: true, description: The systemd unit}
+            user_unit: {type: boolean, description: "Whether the unit needs `systemctl --user`"}
+    JobPage:
+      type: object
+      required: [jobs, count, cursor]
+      properties:
+        jobs:
+          type: array
+          items:
+            type: object
+            required: [job, since, from, address]
+            properties:
+              job: {type: string, description: The job's number on this node}
+              since: {type: string, description: The time at which this node received the job}
+              from: {type: string, nullable: true, description: "The caller's name, if it gave one"}
+              address: {type: string, nullable: true, description: The caller's address}
+              to: {type: string, description: The worker that the job is addressed to}
+              query: {type: string, description:
+                  "The filter that selects a worker, as for /discover. Present instead of `to`."}
+        count: {type: integer, format: int32, description: The number of waiting jobs on this page and all later pages}
+        cursor: {type: string, nullable: true, description:
+            "The cursor for the next page, or null on the last page"}
+    EventList:
+      type: object
+      required: [nodes, peers]
+      properties:
+        nodes:
+          type: array
+          description: Node events, oldest first. /v1/why has the details.
+          items: {$ref: "#/components/schemas/Event"}
+        peers:
+          type: array
+          description: Groups of peers that had the same event, for the same reason, on the same node
+          items:
+            type: object
+            required: [time, until, event, node, count, peer_id]
+            properties:
+              time: {$ref: "#/components/schemas/Time"}
+              until: {$ref: "#/components/schemas/Time"}
+              event: {type: string, enum: [peer.up, peer.moved, peer.down]}
+              reason: {type: string, enum: [left, expired, home-dead, moved, swept]}
+              check_failed: {$ref: "#/components/schemas/CheckFailed"}
+              failed: {$ref: "#/components/schemas/ProgramFailed"}
+              node: {type: string, description: "The peers' home node, or the previous one if they moved"}
+              count: {type: integer, format: int64}
+              peer_id: {type: string, description: One peer from the group}
+    ConsulAgent: {type: object, properties: {Config: {type: object}}}
+    TraefikConfiguration: {type: object, properties: {http: {type: object}}}
+    Explanation:
+      type: object
+      required: [about, events, count]
+      properties:
+        about: {type: string}
+        peer: {type: object}
+        last: {type: object, description: The last registration of a peer that has been removed}
+        node: {type: object}
+        events: {type: array, items: {$ref: "#/components/schemas/Event"}}
+        count: {type: integer, format: int32}
+        trouble: {$ref: "#/components/schemas/Trouble"}
+    PrometheusTarget:
+      type: object
+      required: [targets, labels]
+      properties:
+        targets: {type: array, items: {type: string}}
+        labels: {type: object, additionalProperties: {type: string}}
+    AcceptedChange: {type: object, required: [message], properties: {message: {type: string}}}
+    UnknownPeerError:
+      type: object
+      required: [error, peer_id]
+      properties: {error: {type: string, enum: [unknown peer]}, peer_id: {$ref: "#/components/schemas/PeerId"}}
+    SearchResult:
+      allOf:
+        - {$ref: "#/components/schemas/CatalogueEntry"}
+        - type: object
+          required: [score, source]
+          properties:
+            score: {type: integer, minimum: 1, maximum: 100}
+            source: {type: string, format: uri}
+    Message:
+      type: object
+      required: [message, from, sent, data]
+      properties:
+        message: {type: string, description: The message ID}
+        from: {type: string}
+        sent: {type: string, description: "The time at which the message was sent, in UTC"}
+        attempts: {type: integer, format: int64, description: How often the message has been rejected. Absent if never.}
+        data: {}
+    IceServer:
+      type: object
+      required: [urls]
+      properties:
+        urls: {type: array, items: {type: string}}
+        username: {type: string, description:
+            "The TURN username, which consists of the expiry time and a client identifier"}
+        credential: {type: string}
+    Token:
+      type: object
+      required: [id, name, rights, made, ends, revoked, outlives_key]
+      properties:
+        id: {type: string}
+        name: {type: string, nullable: true}
+        rights: {type: string, nullable: true}
+        made: {type: string, nullable: true}
+        ends: {type: string}
+        revoked: {type: boolean}
+        outlives_key: {type: boolean, description:
+            "Whether the token stays valid after the cluster key is rotated"}
+    Problem:
+      type: object
+      required: [severity, kind, name, status, summary, machine, cause, next_step, since, duration_s]
+      properties:
+        severity: {type: string, enum: [critical, warning]}
+        kind: {type: string, enum: [service, node]}
+        name: {type: string}
+        status: {type: string, description: "The service's status, or the node's state or fault, such as `disk-failing`"}
+        summary: {type: string}
+        machine: {type: string, nullable: true, description: The name of the machine's node}
+        cause: {type: string, nullable: true}
+        next_step: {type: string}
+        since: {type: string, description: "When the problem began, or else when this node first saw it (UTC)"}
+        duration_s: {type: integer, format: int64}
+        failures: {type: integer, format: int64, description: How often the service has failed without five quiet minutes}
+    HeartbeatRequest: {type: object, required: [peer_id], properties: {peer_id: {$ref: "#/components/schemas/PeerId"}}}
+    Acknowledgement: {type: object, required: [messages], properties: {messages: {type: array, items: {type: string}}}}
+    Rejection:
+      type: object
+      required: [messages]
+      properties:
+        messages: {type: array, items: {type: string}}
+        delay: {type: integer, minimum: 0, maximum: 3600, description: "In seconds. The default is 1, and doubles with each rejection."}
+    SearchRequest:
+      type: object
+      required: [query]
+      properties:
+        query:
+          type: object
+          required: [text]
+          properties:
+            text: {type: string, description: The query. The whole request can be up to 16 KiB.}
+            filter:
+              type: object
+              description: One string of each filter must match. Nodes also accept a single string.
+              properties:
+                tags: {type: array, items: {type: string}}
+                type: {type: array, items: {type: string}}
+                publisher: {type: array, items: {type: string}}
+              additionalProperties: false
+        pageSize: {type: integer, format: int32, minimum: 1, default: 10, description:
+            "The maximum number of results, up to 100"}
+        federation: {type: string}
+    InvitationRequest:
+      type: object
+      required: [question]
+      properties: {question: {type: string, description: 141 bytes in base64url}}
+    TokenRequest:
+      type: object
+      required: [can]
+      properties:
+        can:
+          type: array
+          items: {type: string}
+          description: >-
+            The permissions to grant, such as read, register, register:ARCHETYPE, register:ARCHETYPE/ID,
+            send, public or admin
+        for_seconds: {type: integer, minimum: 1, maximum: 34560000, default: 2592000}
+        name: {type: string, maxLength: 64}
+    Expectation:
+      type: object
+      required: [expected]
+      properties: {expected: {type: integer, minimum: 0, maximum: 1000000}}
+    FailedStart:
+      allOf:
+        - {$ref: "#/components/schemas/Registration"}
+        - {type: object, required: [exit], properties: {exit: {type: string, maxLength: 100}}}

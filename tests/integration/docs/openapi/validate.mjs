@@ -9,9 +9,12 @@ import Ajv from 'ajv';
 const { api, samples } = JSON.parse(readFileSync(0, 'utf8'));
 await SwaggerParser.validate(structuredClone(api));
 
+// A value that needs 31 bits in a test, such as a Unix time, will need more in production.
+const formats = { int32: { type: 'number', validate: (value) => Math.abs(value) < 2 ** 30 },
+                  int64: { type: 'number', validate: (value) => Math.abs(value) <= 2 ** 63 },
+                  byte: true, uri: true };
 // Strict mode finds misspelt keywords, such as those from an unquoted comma in a description.
-const ajv = new Ajv({ allErrors: true, strictTypes: false, validateFormats: false,
-                      keywords: ['example'] });
+const ajv = new Ajv({ allErrors: true, strictTypes: false, formats, keywords: ['example'] });
 const localize = (value) => JSON.stringify(value).replaceAll('#/components/schemas/', '');
 for (const [name, schema] of Object.entries(api.components.schemas)) {
   ajv.addSchema(JSON.parse(localize(schema)), name);
