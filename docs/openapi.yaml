@@ -334,14 +334,7 @@ paths:
             X-Aurora-Converged: {$ref: "#/components/headers/Converged"}
           content:
             text/event-stream:
-              schema:
-                oneOf:
-                  - {$ref: "#/components/schemas/WatchSnapshot"}
-                  - {$ref: "#/components/schemas/WatchResumed"}
-                  - {$ref: "#/components/schemas/WatchPeer"}
-                  - {$ref: "#/components/schemas/WatchDown"}
-                  - {$ref: "#/components/schemas/WatchHome"}
-                  - {$ref: "#/components/schemas/WatchDropped"}
+              schema: {$ref: "#/components/schemas/WatchEvent"}
         "400": {$ref: "#/components/responses/Malformed"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "503": {$ref: "#/components/responses/NotNow"}
@@ -1078,7 +1071,7 @@ paths:
             A problem has lasted that long, or the node's view is incomplete. An overloaded node sends only `error`.
           content:
             application/json:
-              schema: {anyOf: [{$ref: "#/components/schemas/Problems"}, {$ref: "#/components/schemas/Error"}]}
+              schema: {$ref: "#/components/schemas/ProblemsOrError"}
   /v1/history:
     get:
       operationId: getHistory
@@ -1624,6 +1617,14 @@ components:
         to: {$ref: "#/components/schemas/PeerId"}
         message: {type: string, description: The message ID}
         state: {type: string, enum: [waiting, delivered, read, expired, deleted, failed]}
+    WatchEvent:
+      oneOf:
+        - {$ref: "#/components/schemas/WatchSnapshot"}
+        - {$ref: "#/components/schemas/WatchResumed"}
+        - {$ref: "#/components/schemas/WatchPeer"}
+        - {$ref: "#/components/schemas/WatchDown"}
+        - {$ref: "#/components/schemas/WatchHome"}
+        - {$ref: "#/components/schemas/WatchDropped"}
     WatchSnapshot:
       type: object
       description: The data of a `snapshot` event
@@ -2005,6 +2006,7 @@ components:
           type: array
           description: Up to 256 problems, sorted by severity (critical first) and start
           items: {$ref: "#/components/schemas/Problem"}
+    ProblemsOrError: {anyOf: [{$ref: "#/components/schemas/Problems"}, {$ref: "#/components/schemas/Error"}]}
     Service:
       type: object
       required: [name, status, healthy, unknown, failing, maintenance]

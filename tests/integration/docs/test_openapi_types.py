@@ -49,6 +49,12 @@ def test_requests_and_successful_responses_have_names() -> None:
     assert unnamed == [], "move the schema to components/schemas"
 
 
+def test_unions_have_names() -> None:
+    """A generator may refer to a class for an unnamed union without creating it."""
+    assert [path for path, part in parts(API) if {"oneOf", "anyOf"} & set(part)
+            and part not in API["components"]["schemas"].values()] == []
+
+
 def test_each_integer_has_a_width() -> None:
     """Generators assume 32 bits, so an integer needs a maximum that fits, or else a format."""
     wide = {"epoch", "version", "peer_version", "incarnation", "index", "requests", "losses_total"}
