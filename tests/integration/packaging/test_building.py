@@ -192,6 +192,6 @@ def test_the_installer_keeps_the_invitation_out_of_process_arguments(tmp_path):
     assert "accept" in arguments and "secret" not in arguments.replace(str(tmp_path), "")
 
 
-@pytest.mark.parametrize("client", ["python", "web"])
+@pytest.mark.parametrize("client", ["python", "rust", "web"])
 def test_the_clients_copies_of_the_licence_are_unchanged(client):
     assert (ROOT / "clients" / client / "LICENSE").read_text() == (ROOT / "LICENSE").read_text()

@@ -1,0 +1,203 @@
+// SPDX-License-Identifier: Apache-2.0
+//! Registers one peer, and discovers others.
+
+use crate::error::error;
+pub use crate::error::DiscoveryError;
+use crate::node::{not_a_node, Node};
+use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::{json, value::RawValue, Value};
+use std::{collections::HashSet, fmt, time::Duration};
+
+/// The settings of a client.
+// Programs build this with a struct literal, so a new field would break them.
+#[derive(Clone, Deserialize, Serialize)]
+pub struct DiscoveryConfig {
+    /// The node's URL, or `HOST:PORT`. It may end in `/access_token=TOKEN`.
+    pub endpoint: String,
+    /// The seconds between the program's calls of [`DiscoveryClient::heartbeat`].
+    pub heartbeat_interval: u64,
+    /// How long the peer stays listed without a heartbeat, from 10 to 86,400.
+    pub ttl_seconds: u64,
+}
+
+/// A registered instance of a service.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[non_exhaustive]
+pub struct DiscoveredPeer {
+    /// The peer's unique name.
+    pub peer_id: String,
+    /// A host name, or an IP address without brackets.
+    pub address: String,
+    /// The port, or 0 if the peer accepts no connections.
+    pub port: u16,
+    /// The peer's service names.
+    pub archetypes: Vec<String>,
+    /// A time in UTC, such as `2026-11-22T12:01:00.123000`.
+    pub last_seen: String,
+    /// `healthy`, `unhealthy` or `unknown`.
+    #[serde(default)]
+    pub health: String,
+    /// A JSON object, or `Null` if serde_json cannot represent it.
+    #[serde(default, deserialize_with = "metadata_or_null")]
+    pub metadata: Value,
+}
+
+/// Nodes accept deeper nesting than serde_json, and one such peer must not fail every lookup.
+fn metadata_or_null<'de, D: Deserializer<'de>>(input: D) -> Result<Value, D::Error> {
+    let raw = Box::<RawValue>::deserialize(input)?;
+    Ok(serde_json::from_str(raw.get()).unwrap_or_default())
+}
+
+#[derive(Deserialize)]
+struct Page {
+    peers: Vec<DiscoveredPeer>,
+    cursor: Option<String>,
+}
+
+/// A client for one peer and one node. It sends no requests in the background.
+#[derive(Clone, Serialize)]
+pub struct DiscoveryClient {
+    config: DiscoveryConfig,
+    peer_id: String,
+    archetypes: Vec<String>,
+    /// Whether `register` has succeeded. Set it to renew a peer that another client registered.
+    pub registered: bool,
+    #[serde(skip)]
+    registration: Option<Value>,
+    #[serde(skip)]
+    node: Result<Node, DiscoveryError>,
+}
+
+impl DiscoveryClient {
+    /// Creates a client for a peer with these archetypes. An invalid endpoint fails each call.
+    pub fn new(config: DiscoveryConfig, peer_id: String, archetypes: Vec<String>) -> Self {
+        Self {
+            node: Node::new(&config.endpoint),
+            config,
+            peer_id,
+            archetypes,
+            registered: false,
+            registration: None,
+        }
+    }
+
+    /// Sets the access token. The default is the endpoint's token, or else `AURORA_API_KEY`.
+    #[must_use]
+    pub fn with_token(mut self, token: impl Into<String>) -> Self {
+        if let Ok(node) = &mut self.node {
+            node.token = token.into();
+        }
+        self
+    }
+
+    /// Sets the time limit for each request, including its response. The default is 10 seconds.
+    #[cfg(not(target_arch = "wasm32"))]
+    #[must_use]
+    pub fn with_timeout(mut self, timeout: Duration) -> Self {
+        if let Ok(node) = &mut self.node {
+            node.timeout = timeout;
+        }
+        self
+    }
+
+    /// Returns the configured time between heartbeats.
+    pub fn heartbeat_interval(&self) -> Duration {
+        Duration::from_secs(self.config.heartbeat_interval)
+    }
+
+    /// Registers the peer, or replaces its record. If `address` is empty, the node chooses it.
+    pub async fn register(&mut self, address: String, port: u16) -> Result<(), DiscoveryError> {
+        let registration = json!({
+            "peer_id": self.peer_id,
+            "address": (!address.is_empty()).then_some(address),
+            "port": port,
+            "archetypes": self.archetypes,
+            "ttl_seconds": self.config.ttl_seconds,
+        });
+        self.node()?.write("/register", &registration).await?;
+        self.registration = Some(registration);
+        self.registered = true;
+        Ok(())
+    }
+
+    /// Renews the lease. If the node no longer has the peer, repeats this client's registration.
+    pub async fn heartbeat(&self) -> Result<(), DiscoveryError> {
+        let node = self.node()?;
+        if !self.registered {
+            return Err(error("the peer is not registered; call register first"));
+        }
+        let body = json!({ "peer_id": self.peer_id });
+        match (node.write("/heartbeat", &body).await, &self.registration) {
+            // A node that cannot reach all other nodes reports an unknown peer with 503.
+            (Err(refusal), Some(registration)) if matches!(refusal.status, Some(404 | 503)) => {
+                node.write("/register", registration).await
+            }
+            (result, _) => result,
+        }
+    }
+
+    /// Returns all other peers, or those with this archetype. Unhealthy peers are included.
+    pub async fn discover(
+        &self,
+        archetype: Option<&str>,
+    ) -> Result<Vec<DiscoveredPeer>, DiscoveryError> {
+        let node = self.node()?;
+        let filter = ("archetype", archetype.filter(|name| !name.is_empty()));
+        let request = node.get("/discover?with_health=true").query(&[filter]);
+        let (Page { mut peers, .. }, headers) = node.send(request).await?;
+        if headers.contains_key("X-Aurora-Truncated") {
+            peers = read_all_pages(node, filter).await?;
+        }
+        peers.retain(|peer| peer.peer_id != self.peer_id);
+        Ok(peers)
+    }
+
+    /// Returns whether the node reports that it is healthy. An unreachable node is an error.
+    pub async fn health_check(&self) -> Result<bool, DiscoveryError> {
+        let node = self.node()?;
+        let (response, _): (Value, _) = node.send(node.get("/health")).await?;
+        Ok(response["status"].as_str().ok_or_else(not_a_node)? == "healthy")
+    }
+
+    fn node(&self) -> Result<&Node, DiscoveryError> {
+        self.node.as_ref().map_err(Clone::clone)
+    }
+}
+
+async fn read_all_pages(
+    node: &Node,
+    filter: (&str, Option<&str>),
+) -> Result<Vec<DiscoveredPeer>, DiscoveryError> {
+    let (mut peers, mut seen, mut cursor) = (Vec::new(), HashSet::new(), None::<String>);
+    // A cache that ignores the query would return the first page forever.
+    while seen.insert(cursor.clone()) {
+        let query = [filter, ("cursor", cursor.as_deref())];
+        let (page, _): (Page, _) = node.send(node.get("/v1/peers").query(&query)).await?;
+        peers.extend(page.peers);
+        cursor = page.cursor;
+        if cursor.is_none() {
+            return Ok(peers);
+        }
+    }
+    Err(not_a_node())
+}
+
+/// Omits the endpoint, which may contain a token.
+impl fmt::Debug for DiscoveryConfig {
+    fn fmt(&self, f: &mut fmt::Formatter) -> fmt::Result {
+        f.debug_struct("DiscoveryConfig")
+            .field("heartbeat_interval", &self.heartbeat_interval)
+            .field("ttl_seconds", &self.ttl_seconds)
+            .finish_non_exhaustive()
+    }
+}
+
+impl fmt::Debug for DiscoveryClient {
+    fn fmt(&self, f: &mut fmt::Formatter) -> fmt::Result {
+        f.debug_struct("DiscoveryClient")
+            .field("config", &self.config)
+            .field("peer_id", &self.peer_id)
+            .field("registered", &self.registered)
+            .finish_non_exhaustive()
+    }
+}

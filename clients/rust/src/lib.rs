@@ -1,0 +1,10 @@
+// SPDX-License-Identifier: Apache-2.0
+//! Client for Aurora, a decentralized service discovery server. Start with [`DiscoveryClient`].
+#![forbid(unsafe_code)]
+#![warn(missing_docs)]
+
+pub mod discovery;
+mod error;
+mod node;
+
+pub use discovery::{DiscoveredPeer, DiscoveryClient, DiscoveryConfig, DiscoveryError};

@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+//! Sends HTTP requests to one node.
+
+use crate::error::{error, request_error, DiscoveryError};
+use reqwest::{header::HeaderMap, header::HeaderValue, Client, RequestBuilder, Url};
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+use std::time::Duration;
+
+const BAD_ENDPOINT: &str =
+    "endpoint: must be HOST:PORT, or one HTTP or HTTPS URL without a user name, query or fragment";
+/// No valid token is shorter, and redacting a short string would garble the node's message.
+const TOKEN_MIN_BYTES: usize = 16;
+
+#[derive(Clone)]
+pub(crate) struct Node {
+    http: Client,
+    base_url: String,
+    pub token: String,
+    pub timeout: Duration,
+}
+
+impl Node {
+    pub fn new(endpoint: &str) -> Result<Self, DiscoveryError> {
+        let mut url = parse_endpoint(endpoint.trim()).ok_or_else(|| error(BAD_ENDPOINT))?;
+        let mut token = std::env::var("AURORA_API_KEY").unwrap_or_default();
+        // Only the four original routes accept a token in the path, so it moves to a header.
+        if let Some((prefix, rest)) = url.clone().path().split_once("/access_token=") {
+            let (found, suffix) = rest.split_once('/').unwrap_or((rest, ""));
+            token = found.into();
+            url.set_path(&format!("{prefix}/{suffix}"));
+        }
+        let builder = Client::builder();
+        #[cfg(not(target_arch = "wasm32"))]
+        let builder = configure_native(builder, url.host_str().unwrap_or_default());
+        Ok(Self {
+            http: builder.build().map_err(request_error)?,
+            base_url: url.as_str().trim_end_matches('/').into(),
+            token,
+            timeout: Duration::from_secs(10), // a node may wait 7 s for the peer's home node
+        })
+    }
+
+    pub fn get(&self, path: &str) -> RequestBuilder {
+        self.http.get(format!("{}{path}", self.base_url))
+    }
+
+    pub async fn write(&self, path: &str, body: &Value) -> Result<(), DiscoveryError> {
+        let request = self.http.post(format!("{}{path}", self.base_url));
+        let (response, _): (Value, _) = self.send(request.json(body)).await?;
+        response.get("peer_id").map(drop).ok_or_else(not_a_node)
+    }
+
+    pub async fn send<T: DeserializeOwned>(
+        &self,
+        mut request: RequestBuilder,
+    ) -> Result<(T, HeaderMap), DiscoveryError> {
+        let token = self.token.trim();
+        if !token.is_empty() {
+            let mut header = HeaderValue::from_str(token)
+                .map_err(|_| error("access token: must not contain control characters"))?;
+            header.set_sensitive(true);
+            request = request.header("X-Api-Key", header);
+        }
+        #[cfg(not(target_arch = "wasm32"))]
+        let request = request.timeout(self.timeout);
+        let response = request.send().await.map_err(request_error)?;
+        let (status, headers) = (response.status(), response.headers().clone());
+        let body = response.bytes().await.map_err(request_error)?;
+        if status.is_success() {
+            let parsed = serde_json::from_slice(&body).map_err(|_| not_a_node())?;
+            return Ok((parsed, headers));
+        }
+        let body: Value = serde_json::from_slice(&body).unwrap_or_default();
+        let reason = body["error"].as_str().unwrap_or("the request was refused");
+        // A reverse proxy's message may quote the request.
+        let mut message = format!("{reason} (HTTP {status})").replace(&self.base_url, "[node]");
+        if token.len() >= TOKEN_MIN_BYTES {
+            message = message.replace(token, "[token]");
+        }
+        let status = Some(status.as_u16());
+        Err(DiscoveryError { message, status })
+    }
+}
+
+pub(crate) fn not_a_node() -> DiscoveryError {
+    error("the response is not the JSON that an Aurora node returns; check the endpoint")
+}
+
+fn parse_endpoint(text: &str) -> Option<Url> {
+    let (_, port) = text.split('/').next()?.rsplit_once(':')?;
+    let scheme = port.parse::<u16>().map_or("", |_| "http://");
+    let url = Url::parse(&format!("{scheme}{text}")).ok()?;
+    let has_extras = url.password().or_else(|| url.query()).is_some() || text.contains(['#', ',']);
+    let is_http = matches!(url.scheme(), "http" | "https");
+    (is_http && url.username().is_empty() && !has_extras).then_some(url)
+}
+
+/// A redirect would pass the token to another server, and a proxy cannot reach loopback.
+#[cfg(not(target_arch = "wasm32"))]
+fn configure_native(builder: reqwest::ClientBuilder, host: &str) -> reqwest::ClientBuilder {
+    let builder = builder.redirect(reqwest::redirect::Policy::none());
+    match host.replace(['[', ']'], "").parse::<std::net::IpAddr>() {
+        Ok(ip) if ip.is_loopback() => builder.no_proxy(),
+        _ if host == "localhost" => builder.no_proxy(),
+        _ => builder,
+    }
+}
