@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+//! Creates a client from the JSON in its argument. Each input line is a call, as a JSON array, and
+//! gets one line of JSON with the result.
+
+use aurora_wasm_client::{DiscoveryClient, DiscoveryError};
+use serde_json::{from_str, from_value, json, Value};
+use std::{error::Error, time::Duration};
+
+async fn call(client: &mut DiscoveryClient, words: Value) -> Result<Value, DiscoveryError> {
+    let argument = words[1].as_str();
+    Ok(match words[0].as_str().unwrap() {
+        "register" => json!(client.register(argument.unwrap_or("").into(), 9000).await?),
+        "heartbeat" => json!(client.heartbeat().await?),
+        "discover" => json!(client.discover(argument).await?),
+        "health_check" => json!(client.health_check().await?),
+        "serialize" => json!(client),
+        other => panic!("unknown call {other}"),
+    })
+}
+
+async fn serve() -> Result<(), Box<dyn Error + Send + Sync>> {
+    let options: Value = from_str(&std::env::args().nth(1).unwrap())?;
+    let mut client = DiscoveryClient::new(
+        from_value(options.clone())?,
+        from_value(options["peer_id"].clone())?,
+        from_value(options["archetypes"].clone())?,
+    );
+    client.registered |= options["registered"] == true;
+    if let Some(token) = options["token"].as_str() {
+        client = client.with_token(token);
+    }
+    if let Some(ms) = options["timeout_ms"].as_u64() {
+        client = client.with_timeout(Duration::from_millis(ms));
+    }
+    let mut line = String::new();
+    while std::io::stdin().read_line(&mut line)? > 0 {
+        let words = from_str(&std::mem::take(&mut line))?;
+        let result = match call(&mut client, words).await {
+            Ok(value) => json!({"ok": value, "logged": format!("{client:?}")}),
+            Err(error) => {
+                let logged = format!("{client:?} {error} {error:?} {:?}", error.source());
+                json!({"error": error.to_string(), "status": error.status(), "logged": logged})
+            }
+        };
+        println!("{result}");
+    }
+    Ok(())
+}
+
+#[tokio::main]
+async fn main() {
+    // `spawn` compiles only if the futures of all calls are `Send`.
+    tokio::spawn(serve()).await.unwrap().unwrap();
+}

@@ -1,0 +1,296 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Tests the Rust client against real nodes, through driver.rs. Run tests/rust/build first."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import pathlib
+import select
+import socket
+import subprocess
+import sys
+import time
+from typing import Any, Iterator
+
+import pytest
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "integration/support"))
+
+import bulk  # noqa: E402
+import manual  # noqa: E402
+from certificates import Authority  # noqa: E402
+from harness import BUILD, Cluster, Node, aurora, secret_file, wait_until  # noqa: E402
+from python_stage import Server, read_request  # noqa: E402
+
+CALLS = ("register", "heartbeat", "discover", "health_check")
+TOKEN = "a-token-that-must-stay-secret"
+cleanup = contextlib.ExitStack()
+
+
+@pytest.fixture(autouse=True)
+def cluster(tmp_path: pathlib.Path) -> Iterator[Cluster]:
+    with contextlib.closing(Cluster(tmp_path)) as made, cleanup:
+        yield made
+
+
+@pytest.fixture
+def node(cluster: Cluster) -> Node:
+    return cluster.add("n0").wait_converged()
+
+
+def start(name: str, *words: str, **variables: str) -> subprocess.Popen[str]:
+    process = subprocess.Popen([BUILD / "rust/target/debug" / name, *words], env=variables,
+                               stdin=subprocess.PIPE, stdout=subprocess.PIPE, encoding="utf-8")
+    cleanup.enter_context(process)
+    cleanup.callback(process.kill)
+    return process
+
+
+def read_line(process: subprocess.Popen[str]) -> str:
+    assert select.select([process.stdout], [], [], 30)[0], "the program hangs"
+    return process.stdout.readline()
+
+
+class Client:
+    """A Rust client. Each call also checks that errors and Debug output have no URL or token."""
+
+    def __init__(self, endpoint: str, env: dict[str, str] | None = None, **options: Any) -> None:
+        options = {"endpoint": endpoint, "heartbeat_interval": 30, "ttl_seconds": 300,
+                   "peer_id": "me", "archetypes": ["web"], **options}
+        env = env or {}
+        self.process = start("driver", json.dumps(options), **env)
+        self.secrets = ["127.0.0.1", "://", TOKEN, options.get("token"), env.get("AURORA_API_KEY"),
+                        endpoint.partition("access_token=")[2].strip("/")]
+
+    def call(self, *words: str) -> dict[str, Any]:
+        print(json.dumps(words), file=self.process.stdin, flush=True)
+        result = json.loads(read_line(self.process))
+        assert not any(one in result["logged"] for one in self.secrets if one), result
+        return result
+
+    def ok(self, *words: str) -> Any:
+        result = self.call(*words)
+        assert "ok" in result, result
+        return result["ok"]
+
+    def error(self, *words: str, status: int | None = None) -> str:
+        result = self.call(*words)
+        assert "error" in result and result["status"] == status, result
+        return result["error"]
+
+    def ids(self, *archetype: str) -> list[str]:
+        return [peer["peer_id"] for peer in self.ok("discover", *archetype)]
+
+
+def mock(status: int, body: str, headers: str = "", missing_bytes: int = 0) -> Server:
+    """Starts a server with one response, in which URL stands for its own."""
+    def respond(connection: socket.socket, server: Server) -> None:
+        read_request(connection)
+        text = body.replace("URL", server.url)
+        connection.sendall(f"HTTP/1.1 {status} X\r\nContent-Length: {len(text) + missing_bytes}\r\n"
+                           f"Connection: close\r\n{headers}\r\n{text}".encode("latin-1"))
+        server.closing.wait()
+
+    return cleanup.enter_context(Server(respond))
+
+
+def secured(cluster: Cluster, *permissions: str) -> tuple[Node, str]:
+    keys = secret_file(cluster.folder / "keys", aurora("key", "new"))
+    node = cluster.add("n0", ["--access", "all", "--key-file", keys])
+    return node, aurora("token", "new", "--data", node.data, *(f"--can={x}" for x in permissions))
+
+
+def test_example_of_the_guide(node: Node) -> None:
+    node.register("printer-1", ["printer"], 9100, "198.51.100.22")
+    node.register("broken", ["printer"], health_report={"health": "unhealthy"}).raise_for_status()
+    node.register("drained", ["printer"], health_report={"maintenance": True}).raise_for_status()
+    example = start("guide", AURORA_NODE=node.http)
+    assert read_line(example) == manual.example("rust-register", "text")
+    assert node.peers(archetype="scanner")["scanner-1"]["port"] == 9200
+
+
+@pytest.mark.parametrize("form", ["http://{}", "http://{}/dev/", " {}\n", "{}/prod"])
+def test_register_and_discover(node: Node, form: str) -> None:
+    client = Client(form.format(node.http), ttl_seconds=77)
+    assert client.ok("health_check") is True
+    client.ok("register", "2001:db8::7")
+    record = node.get("/v1/peers/me").json()
+    assert [record[name] for name in ("address", "port", "archetypes", "ttl_seconds")] == [
+        "2001:db8::7", 9000, ["web"], 77]
+    node.register("db-1", ["db"], metadata={"zone": ["é", 1]})
+    node.register("web-1", ["web"])
+    assert client.ids() == client.ids("") == ["db-1", "web-1"]
+    assert client.ids("other") == []
+    (peer,) = client.ok("discover", "db")
+    assert peer == {**node.peers()["db-1"], "health": "unknown", "last_seen": peer["last_seen"]}
+
+
+def test_special_characters_stay_text(node: Node) -> None:
+    names = ["a", "a b", "a+b", "a&limit=1", "a#b", "a%20b", "a/b?c", "a,b", '"\\', "ñ漢🐹"]
+    for name in names:
+        client = Client(node.http, peer_id=name, archetypes=[name])
+        client.ok("register")
+        client.ok("heartbeat")
+    assert set(node.peers()) == set(names)
+    assert list(map(Client(node.http).ids, names)) == [[name] for name in names]
+
+
+def test_deeply_nested_metadata_does_not_fail_the_lookup(node: Node) -> None:
+    node.register("deep", metadata={"a": json.loads("[" * 200 + "]" * 200)}).raise_for_status()
+    node.register("plain", metadata={"a": 1})
+    assert [peer["metadata"] for peer in Client(node.http).ok("discover")] == [None, {"a": 1}]
+
+
+def test_list_above_the_limit_of_a_response_is_complete(node: Node) -> None:
+    ids = [f"p&+ {number:05}" for number in range(10_002)]
+    bulk.send_all(node, (("POST /register?wait=none", {"peer_id": one, "port": 0,
+                                                       "archetypes": ["a&b"]}) for one in ids))
+    node.register("other")
+    wait_until(lambda: node.peers(archetype="pepino"), 10, "the last peer is listed")
+    assert len(node.peers(archetype="a&b")) < len(ids)
+    assert Client(node.url("/dev"), peer_id=ids[0]).ids("a&b") == ids[1:]
+
+
+def test_repeated_page_is_an_error() -> None:
+    server = mock(200, '{"peers":[],"cursor":"a"}', "X-Aurora-Truncated: true\r\n")
+    Client(server.url).error("discover")
+
+
+def test_heartbeat_renews_the_peer_of_another_client(node: Node) -> None:
+    assert "register first" in Client(node.http).error("heartbeat")
+    client = Client(node.http, registered=True, archetypes=[])
+    assert client.error("heartbeat", status=404).startswith("unknown peer")
+    node.register("me", ["db"], ttl_seconds=100)
+
+    def remaining_s() -> int:
+        return node.get("/v1/peers/me").json()["expires_in"]
+
+    wait_until(lambda: remaining_s() < 98, 10, "the lease ages")
+    sent = time.monotonic()
+    client.ok("heartbeat")
+    assert remaining_s() + time.monotonic() - sent >= 99
+    assert node.peers()["me"]["archetypes"] == ["db"]
+
+
+def test_heartbeat_registers_an_expired_peer_again(node: Node) -> None:
+    client = Client(node.http, ttl_seconds=10)
+    client.ok("register", "192.0.2.7")
+    client.error("register", "not an address", status=400)
+    wait_until(lambda: not node.peers(), 30, "the lease expires")
+    client.ok("heartbeat")
+    assert node.peers(archetype="web")["me"]["address"] == "192.0.2.7"
+
+
+def test_heartbeat_registers_again_after_503() -> None:
+    paths = []
+
+    def respond(connection: socket.socket, _: Server) -> None:
+        paths.append(read_request(connection).split()[1])
+        status = 503 if paths[-1] == "/heartbeat" else 200
+        connection.sendall(b'HTTP/1.0 %d X\r\n\r\n{"peer_id":"me"}' % status)
+
+    client = Client(cleanup.enter_context(Server(respond)).url)
+    client.ok("register")
+    client.ok("heartbeat")
+    assert paths == ["/register", "/heartbeat", "/register"]
+
+
+def test_refusal_has_the_message_of_the_node(node: Node) -> None:
+    client = Client(node.http, ttl_seconds=1)
+    expected = node.register("me", ttl_seconds=1).json()["error"]
+    assert expected in client.error("register", status=400)
+    assert client.ok("serialize")["registered"] is False
+    node.post("/v1/peers", {"peer_id": "me", "port": 1}).raise_for_status()
+    assert node.register("me").json()["error"] in Client(node.http).error("register", status=401)
+    assert Client(node.url("/typo")).error("health_check", status=404).startswith("no such path")
+
+
+def test_access_token(cluster: Cluster) -> None:
+    node, token = secured(cluster, "read", "register:web")
+    wrong = {"AURORA_API_KEY": TOKEN}
+    for client in (Client(node.http, {"AURORA_API_KEY": token}),
+                   Client(node.url(f"/dev/access_token={token}/"), wrong),
+                   Client(node.url(f"/access_token={TOKEN}"), wrong, token=f"{token}\n")):
+        for call in CALLS:
+            client.ok(call)
+    for client in Client(node.http), Client(node.http, wrong):
+        assert client.error("discover", status=401).startswith("access token")
+    client = Client(node.http, token=token, archetypes=["db"])
+    client.error("register", status=403)
+    assert token not in str(client.ok("serialize"))
+    assert Client(node.http, token=f"{TOKEN}\nx").error("discover").startswith("access token")
+
+
+def test_public_token(cluster: Cluster) -> None:
+    node, token = secured(cluster, "public", "read", "register:web")
+    admin = aurora("token", "new", "--data", node.data, "--can", "admin")
+    ids = [f"p{number:04}" for number in range(2001)]
+    line = f"POST /register?wait=none&access_token={admin}"
+    bulk.send_all(node, ((line, {"peer_id": one, "port": 0}) for one in ids))
+    client = Client(node.url(f"/dev/access_token={token}"))
+    for call in "register", "register", "heartbeat":
+        client.ok(call)
+    assert client.ids() == ids
+
+
+def test_https_verifies_the_certificate(cluster: Cluster) -> None:
+    authority = Authority(cluster.folder / "authority")
+    trust = {"SSL_CERT_FILE": str(authority.file)}
+    good, misnamed = (
+        cluster.add(f"n{number}", ["--tls-cert", chain, "--tls-key", key], seeds=[]).url("")
+        for number, (chain, key) in enumerate([authority.sign("a"), authority.sign("b", "DNS:b")]))
+    client = Client(good, trust)
+    for call in CALLS:
+        client.ok(call)
+    assert "certificate" in Client(good, token=TOKEN).error("discover")
+    assert "certificate" in Client(misnamed, trust).error("discover")
+
+
+def test_frozen_node_times_out_and_stopped_node_is_an_error(node: Node) -> None:
+    endpoint = node.url(f"/access_token={TOKEN}")
+    node.freeze()
+    client = Client(endpoint, timeout_ms=100, registered=True)
+    for call in CALLS:
+        assert "timed out" in client.error(call)
+    assert "timed out" in Client(endpoint).error("discover")
+    node.kill()
+    assert "refused" in Client(endpoint).error("health_check")
+
+
+def test_timeout_covers_the_body() -> None:
+    server = mock(200, "{", missing_bytes=1)
+    assert "timed out" in Client(server.url, timeout_ms=300).error("discover")
+
+
+def test_invalid_endpoint_fails_each_call(node: Node) -> None:
+    for form in ("", "http://", "no url", "ftp://{0}", "http://{0}99999", "http://u:{1}@{0}",
+                 "{1}@{0}", "http://:{1}@{0}", "http://{0}?access_token={1}", "http://{0}#{1}",
+                 "{0},{0}", "http://{0}/dev,http://{0}/dev"):
+        client = Client(form.format(node.http, TOKEN), token=TOKEN)
+        for call in CALLS:
+            assert client.error(call).startswith("endpoint:"), form
+
+
+@pytest.mark.parametrize("body", ["<html>URL</html>", "", "\xff", "{}", "[]", '{"peers":"URL"}',
+                                  f'{{"error":"cannot forward URL/x with {TOKEN}"}}'])
+def test_response_of_another_server_is_an_error(body: str) -> None:
+    succeeding, failing = (Client(mock(status, body).url, registered=True, token=TOKEN)
+                           for status in (200, 502))
+    for call in CALLS:
+        assert "JSON" in succeeding.error(call)
+        assert "502" in failing.error(call, status=502)
+
+
+def test_other_status_than_healthy_is_false() -> None:
+    assert Client(mock(200, '{"status":"unhealthy"}').url).ok("health_check") is False
+
+
+def test_redirect_is_not_followed(node: Node) -> None:
+    server = mock(307, "", f"Location: {node.url('/health')}\r\n")
+    Client(server.url).error("health_check", status=307)
+
+
+def test_local_node_is_reached_without_the_proxy(node: Node) -> None:
+    for endpoint in node.http, node.http.replace("127.0.0.1", "localhost"):
+        assert Client(endpoint, {"http_proxy": mock(502, "").url}).ok("health_check")
