@@ -15,7 +15,7 @@ import { retryMs } from './nodes.js';
 import { isPageCached } from './page.js';
 import { HEARTBEAT_MS, KEPT_TTL_S, Peer } from './peer.js';
 import { reasonOf, waitOf } from './query.js';
-import { clearTimer, msOf, pause, setIdleTimer, setTimer, within } from './timers.js';
+import { clearTimer, msOf, pause, setDeadline, setIdleTimer, within } from './timers.js';
 
 /* Heartbeats are sent early by a random amount, up to 10% of the interval, so that clients that
  * started together spread out. */
@@ -107,7 +107,7 @@ export class Life extends Peer {
         if (isSo()) end(resolve);
         else if (this.state === 'ended') end(reject, error ?? aborted());
       };
-      const timer = setTimer(() => end(reject, this.#trouble ?? new AuroraError(
+      const timer = setDeadline(() => end(reject, this.#trouble ?? new AuroraError(
         'timeout', `${this.peerId} is not registered after ${ms} ms`)), ms);
       this.#waiting.add(look);
       if (isSo()) look(null);

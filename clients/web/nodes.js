@@ -203,14 +203,12 @@ export class Nodes extends Emitter {
 
   async #ask(what) {
     const { deadlineMs, timeoutMs } = this.options;
-    const until = Date.now() + deadlineMs;
-    let last = null;
+    let last = null, leftMs = deadlineMs;
     for await (const endpoint of this.#candidates()) {
-      const leftMs = Math.max(0, until - Date.now());
-      if (leftMs === 0 && last) break;
+      if (leftMs <= 0) break;
+      const began = Date.now(), allowedMs = Math.min(timeoutMs, leftMs);
       try {
-        const answer = await request(endpoint, { ...this.options, ...what,
-                                                 timeoutMs: Math.min(timeoutMs, leftMs) });
+        const answer = await request(endpoint, { ...this.options, ...what, timeoutMs: allowedMs });
         this.answered(endpoint);
         return answer;
       } catch (error) {
@@ -218,6 +216,8 @@ export class Nodes extends Emitter {
         else if (error.code !== 'aborted') this.answered(endpoint);
         if (!isNodeFault(error)) throw error;
         last = error;
+        /* Any time beyond the timeout was a pause of this program. */
+        leftMs -= error.code === 'timeout' ? allowedMs : Math.min(Date.now() - began, allowedMs);
       }
     }
     throw last;
@@ -271,7 +271,7 @@ export class Nodes extends Emitter {
     let socket = null;
     this.#hasTimedOut = false;
     for await (const endpoint of this.mayOpen ? this.#candidates() : []) {
-      if (signal.aborted || Date.now() >= until) break;
+      if (signal.aborted || (passed.length > 0 && Date.now() >= until)) break;
       const began = Date.now();
       socket = await Socket.open(endpoint, { apiKey, timeoutMs },
                                  (name, event) => this.emit(name, event));

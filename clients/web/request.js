@@ -3,7 +3,7 @@
 import { dispatcherFor } from './addresses.js';
 import { AuroraError, faultOf, invalid, redacted } from './error.js';
 import { isNode } from './host.js';
-import { clearTimer, onAbort, setTimer } from './timers.js';
+import { clearTimer, onAbort, setDeadline } from './timers.js';
 
 /** Default timeout for a request, including the time to read the whole response. */
 export const TIMEOUT_MS = 5000;
@@ -82,7 +82,7 @@ export class Deadline {
   /** Restarts the timer. */
   extend(ms) {
     clearTimer(this.#timer);
-    this.#timer = setTimer(() => this.abort(
+    this.#timer = setDeadline(() => this.abort(
       'timeout', `${this.endpoint}: no response in ${this.timeoutMs} ms`), ms);
   }
 

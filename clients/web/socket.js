@@ -9,7 +9,7 @@ import { isNode } from './host.js';
 import { isPageCached, untilPageIsShown, whenPageIsCached } from './page.js';
 import { hasLoneSurrogate } from './query.js';
 import { objectOf, refusalOf } from './request.js';
-import { pause, within } from './timers.js';
+import { pause, setDeadline, within } from './timers.js';
 import { NodeWebSocket } from './websocket.js';
 
 /* Maps response types to request types, to find the request that a response belongs to. */
@@ -154,7 +154,7 @@ export class Socket {
         web.close();
         resolve(null);
       });
-    }));
+    }), setDeadline);
     forgetPage();
     if (wasCached) return Socket.open(endpoint, { apiKey, timeoutMs }, tell);
     if (!socket) web?.close();

@@ -18,6 +18,8 @@ export const isPage = typeof document !== 'undefined';
 /* Maximum delay of setTimeout, which fires immediately if given a longer one. */
 const LONGEST_MS = 0x7fffffff;
 const STEP_MS = 10;
+/* Long enough to connect to a distant node, and get its response. */
+const RESERVE_MS = 1000;
 
 /** Returns the number of milliseconds given by the program, or the default. Throws `invalid` if it
  * is not a valid delay.
@@ -63,17 +65,36 @@ export function setIdleTimer(run, delayMs) {
   return timer;
 }
 
+/** Like setTimer, for giving up on a response. After a pause of this program, timers fire before
+ * any input is read, and the request may not even have been sent. So the last part of the delay is
+ * a reserve with its own timer, and a pause during the reserve is made up for once. A hidden page's
+ * timers are too slow for that.
+ * @param {() => void} run @param {number} delayMs */
+export function setDeadline(run, delayMs) {
+  if (isPage && document.hidden) return setTimer(run, delayMs);
+  const reserveMs = Math.min(Math.ceil(delayMs / 2), RESERVE_MS);
+  /** @type {any} */
+  const timer = setTimer(() => {
+    const dueAt = performance.now() + reserveMs;
+    timer.next = setTimer(() => {
+      timer.next = setTimer(run, Math.max(0, Math.min(performance.now() - dueAt, reserveMs)));
+    }, reserveMs);
+  }, delayMs - reserveMs);
+  return timer;
+}
+
 /** @param {any} timer */
 export function clearTimer(timer) {
   clearTimeout(timer?.timeout);
   waiting.delete(timer);
+  if (timer?.next) clearTimer(timer.next);
 }
 
 /** Returns the promise's value, or undefined if it rejects or takes longer than `ms`.
- * @param {Promise<any>} what */
-export async function within(ms, what) {
+ * @param {Promise<any>} what @param {typeof setTimer} [start] starts the timer */
+export async function within(ms, what, start = setTimer) {
   let timer;
-  const over = new Promise((resolve) => { timer = setTimer(resolve, ms); });
+  const over = new Promise((resolve) => { timer = start(resolve, ms); });
   const value = await Promise.race([over, what.catch(() => {})]);
   clearTimer(timer);
   return value;

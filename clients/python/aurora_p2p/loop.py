@@ -82,9 +82,12 @@ async def wait_for(work: Awaitable[T], seconds: float | None) -> T:
     cancellation that arrives together with the result."""
     task = asyncio.ensure_future(work)
     try:
-        await asyncio.wait({task}, timeout=seconds)
-        if task.done():
-            return task.result()
+        # A pause of the program costs up to LOOK_S, which must not use up a short timeout.
+        parts = 2 if seconds and seconds < 2 * LOOK_S else 1
+        for _ in range(parts):
+            await asyncio.wait({task}, timeout=seconds and seconds / parts)
+            if task.done():
+                return task.result()
     finally:
         if not task.done():
             task.cancel()
