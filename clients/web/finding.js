@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 /* finding.js - finds, awaits and watches other peers */
-import { AuroraError, faultOf, invalid } from './error.js';
+import { AuroraError, faultOf, invalid, isNodeFault } from './error.js';
 import { Emitter } from './events.js';
 import { hexOf } from './identity.js';
 import { Nodes, RETRY_MAX_MS } from './nodes.js';
-import { checkNames, filterOf, queryOf, warnOfNames } from './query.js';
+import { checkNames, filterOf, queryOf, strings, warnOfNames } from './query.js';
 import { TIMEOUT_MS, request } from './request.js';
-import { clearTimer, msOf, setIdleTimer, setTimer, within } from './timers.js';
+import { clearTimer, msOf, setDeadline, setIdleTimer, within } from './timers.js';
 import { PeerWatch } from './watch.js';
 
 const LOCAL_NODE = 'http://127.0.0.1:4780';
@@ -28,14 +28,17 @@ function bestOf(peers) {
   return usable.filter((peer) => gradeOf(peer) === grade);
 }
 
-/* Returns a function that returns a random peer by weight, or null. */
+/* Returns a function that returns a random peer by weight, or null. It takes IDs to exclude. */
 function chooserOf(listed, areServing) {
   const peers = areServing ? listed : bestOf(listed);
   let total = 0;
   const sums = peers.map((peer) => (total += peer.weight ?? 1));
-  return () => {
+  return (exclude = []) => {
+    /* Drawing first gives the same odds, and usually saves a pass over the list. */
     const point = Math.random() * total;
-    return peers[sums.findIndex((sum) => point < sum)] ?? null;
+    const peer = peers[sums.findIndex((sum) => point < sum)] ?? null;
+    if (!peer || !exclude.includes(peer.peer_id)) return peer;
+    return chooserOf(peers.filter((one) => !exclude.includes(one.peer_id)), true)();
   };
 }
 
@@ -93,6 +96,8 @@ class Pool {
   idleMs = 0;
   #trustEndsAt = Infinity;
   #polled = null;
+  #nextBest = null; /* see chooseExcept() */
+  #request;
   #isCold = false;
   #error = null;
   #waiting = [];
@@ -100,7 +105,8 @@ class Pool {
   constructor(nodes, filter, signals, trusted = null) {
     this.trusted = trusted;
     const watch = this.watch = new PeerWatch(nodes, filter, {}, signals);
-    const poll = () => bestListOf(nodes, filter).then((list) => {
+    this.#request = (more) => bestListOf(nodes, { ...filter, ...more });
+    const poll = () => this.#request().then((list) => {
       this.#polled = list.complete === false ? null : chooserOf(list.peers, list.serving);
     }, () => {});
     const tend = async () => {
@@ -144,12 +150,34 @@ class Pool {
     if (isComplete && !this.#isCold) {
       this.choose = this.trusted = fresh;
       this.#trustEndsAt = Infinity;
+      this.#nextBest = null;
     } else {
       const old = this.trusted ?? fresh;
       const endsAt = this.#trustEndsAt = Math.min(this.#trustEndsAt, Date.now() + RETRY_MAX_MS);
-      this.choose = () => (Date.now() < endsAt ? old() : null) ?? fresh();
+      this.choose = (exclude) => (Date.now() < endsAt ? old(exclude) : null) ?? fresh(exclude);
     }
     for (const wake of this.#waiting.splice(0)) wake();
+  }
+
+  /* The list has only the peers of the best grade. If all are excluded, a node must supply the next
+   * best. A cached choice must survive an outage, so the last such response stands in while the
+   * nodes fail, or lack a complete list. */
+  chooseExcept(exclude) {
+    return this.choose(exclude) ?? (this.choose() && this.#chooseNextBest(exclude));
+  }
+
+  async #chooseNextBest(exclude) {
+    const last = this.#nextBest;
+    /* Once the watch has lost its node, do not spend a whole timeout on every call. */
+    const waitMs = this.watch.state === 'live' ? Infinity : POLL_MS;
+    const outcome = this.#request({ exclude }).then((list) => ({ list }), (error) => ({ error }));
+    const { list, error } = await within(waitMs, outcome, setDeadline) ?? {};
+    if (error && !isNodeFault(error)) throw error;
+    if (!list) return last?.(exclude) ?? null;
+    const fresh = chooserOf(list.peers, list.serving);
+    if (last && list.complete === false) return fresh() ?? last(exclude);
+    this.#nextBest = fresh;
+    return fresh();
   }
 
   /* Waits until isEnough() returns something true, and returns that. Throws if the watch ends. */
@@ -166,7 +194,7 @@ class Pool {
 /** The part of a client that finds other peers. Works without registering a peer. */
 export class Finder extends Emitter {
   #nodes; /* private, so that logging the client does not reveal the access token */
-  #cached = new Map(); /* for choose(): a Pool for each query */
+  #cached = new Map(); /* for choose(): a Pool for each query, apart from `exclude` */
   /** Aborted when the client is closed. @internal */
   closing = new AbortController();
 
@@ -231,9 +259,10 @@ export class Finder extends Emitter {
   }
 
   async choose(wanted = null, { cached = false } = {}) {
-    const filter = { ...filterOf(wanted), serving: true }, key = queryOf(filter);
+    const given = filterOf(wanted), exclude = [...strings('exclude', given.exclude)];
+    const filter = { ...given, exclude: [], serving: true }, key = queryOf(filter);
     if (!cached || this.closing.signal.aborted) {
-      const list = await bestListOf(this.nodes, filter);
+      const list = await bestListOf(this.nodes, { ...filter, exclude });
       return chooserOf(list.peers, list.serving)();
     }
     let pool = this.#cached.get(key);
@@ -242,11 +271,12 @@ export class Finder extends Emitter {
       this.#cached.set(key, pool = new Pool(this.nodes, filter, [this.closing.signal], trusted));
     }
     pool.idleMs = 0;
-    if (pool.choose) return pool.choose();
+    if (pool.choose) return pool.chooseExcept(exclude);
     const first = pool.until(() => pool.choose);
-    await within(pool.trusted ? Math.min(POLL_MS, this.deadlineMs) : this.deadlineMs, first);
+    const waitMs = pool.trusted ? Math.min(POLL_MS, this.deadlineMs) : this.deadlineMs;
+    await within(waitMs, first, setDeadline);
     if (pool.watch.state === 'closed') await first;
-    if (pool.choose ??= pool.trusted) return pool.choose();
+    if (pool.choose ??= pool.trusted) return pool.chooseExcept(exclude);
     throw new AuroraError('timeout', 'choose: no node has responded');
   }
 
@@ -263,7 +293,7 @@ export class Finder extends Emitter {
     const filter = { exclude: this.peerId, ...filterOf(wanted) };
     const pool = new Pool(this.nodes, { ...filter, serving: true }, [this.closing.signal, signal]);
     pool.idleMs = -Infinity;
-    const timer = setTimer(() => pool.watch.end(new AuroraError(
+    const timer = setDeadline(() => pool.watch.end(new AuroraError(
       'timeout', `no matching peer appeared within ${ms} ms: ${JSON.stringify(filter)}`)), ms);
     try {
       return await pool.until(() => pool.choose?.());

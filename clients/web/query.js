@@ -38,7 +38,7 @@ export function registrationBody(peer) {
   return `${JSON.stringify(fields).slice(0, -1)}${version},"metadata":${peer.metadata}}`;
 }
 
-function strings(field, value) {
+export function strings(field, value) {
   if (typeof value === 'string') return [value]; /* common case: skip the slow flat() */
   const list = Array.isArray(value) ? value : [value ?? []].flat();
   if (!list.every((item) => typeof item === 'string')) throw invalid(field, 'must be strings');

@@ -12,7 +12,7 @@ import random
 import threading
 import time
 import weakref
-from typing import Any, Awaitable, Callable, Mapping, cast
+from typing import Any, Awaitable, Callable, Mapping, Protocol, cast
 
 from . import arguments
 from .arguments import Texts
@@ -25,7 +25,6 @@ from .nodes import Headers, Message, Nodes, Params
 from .peer import PeerInfo
 from .watch import SERVING, SILENCE_S, PeerEvent, Watch
 
-Chooser = Callable[[], "PeerInfo | None"]
 WITH_HEALTH = ("with_health", "true")
 NO_RESPONSE = "choose: no node has responded"
 LIMIT_MAX = ("limit", "100000")  # the default of 10,000 could leave out all healthy peers
@@ -34,6 +33,11 @@ SEARCH_S = 2.0  # how long other nodes may take to return a complete list
 SEARCH_PAUSE = 10  # after a search in vain, the next one waits this many times as long as it took
 POLL_S = 1.0  # between requests for a complete list, while a watch has none
 IDLE_S = 120  # a cached watch that is not used for this long is closed
+
+
+class Chooser(Protocol):
+    def __call__(self, excluded: frozenset[str] = ..., /) -> PeerInfo | None:
+        """Returns a random peer by weight, among those whose ID is not excluded."""
 
 
 class Finder(Hearer):
@@ -110,15 +114,15 @@ class Finder(Hearer):
     ) -> PeerInfo | None | Callable[[], Awaitable[PeerInfo | None]]:
         """Returns the result, or else a function that gets it in the client's event loop."""
         key = (*arguments.filters(archetype, metadata, self.peer_id, min_reputation, health),)
-        if exclude:
-            key += (*(("exclude", one) for one in arguments.as_list(exclude)),)
+        excluded = frozenset(map(_id_text, arguments.as_list(exclude)) if exclude else ())
         if cached and (pool := self._cached.get(key)) and pool.choose and not pool.watch.is_over:
             pool.idle_s = 0
-            return pool.choose()
+            if (peer := pool.choose(excluded)) or not excluded:
+                return peer
 
         async def fetch() -> PeerInfo | None:
             if not cached:
-                answer = await _best_list(self._nodes, key)
+                answer = await _best_list(self._nodes, _excluding(key, excluded))
                 return _chooser(await self._announced(answer), "serving" in answer)()
             pool = self._cached.get(key)
             if pool is None or pool.watch.is_over:
@@ -129,12 +133,12 @@ class Finder(Hearer):
             pool.idle_s = 0
             seconds = min(POLL_S, self._nodes.timeout) if pool.trusted else self._nodes.timeout
             try:
-                return await within(seconds, pool.first(or_none=True), lambda: NO_RESPONSE)
+                await within(seconds, pool.first(or_none=True), lambda: NO_RESPONSE)
             except AuroraTimeout:
                 pool.choose = pool.choose or pool.trusted
                 if pool.choose is None:
                     raise
-                return pool.choose()
+            return await pool.choose_except(excluded)
 
         return fetch
 
@@ -143,7 +147,8 @@ class Finder(Hearer):
         """Returns one of the matching peers that should get traffic, at random by weight, or None.
         Prefers a node whose list is complete. With `cached`, the first call starts a watch for this
         filter, and later calls use its last list, even while no node is reachable. Filters as in
-        discover(); `exclude` also leaves out up to 63 peer ids. Raises AuroraError."""
+        discover(); `exclude` also leaves out up to 63 peer ids. If those cover the whole cached
+        list, requests the next best peers from a node. Raises AuroraError."""
         found = self._choose(*given, **more)
         return self._loop.run(found) if callable(found) else found
 
@@ -242,7 +247,25 @@ def _best_of(peers: list[PeerInfo]) -> list[PeerInfo]:
 def _chooser(peers: list[PeerInfo], are_serving: bool) -> Chooser:
     peers = peers if are_serving else _best_of(peers)
     sums = list(itertools.accumulate(peer.weight for peer in peers))
-    return lambda: random.choices(peers, cum_weights=sums)[0] if peers else None
+
+    def choose(excluded: frozenset[str] = frozenset()) -> PeerInfo | None:
+        # Drawing first gives the same odds, and usually saves a pass over the list.
+        peer = random.choices(peers, cum_weights=sums)[0] if peers else None
+        if peer is None or peer.peer_id not in excluded:
+            return peer
+        return _chooser([one for one in peers if one.peer_id not in excluded], True)()
+
+    return choose
+
+
+def _id_text(peer_id: object) -> str:
+    """Returns the ID that a node would read from a query, where a UUID or a number works too."""
+    return peer_id.decode(errors="replace") if isinstance(peer_id, bytes) else (
+        peer_id if isinstance(peer_id, str) else str(peer_id))  # str() would give an enum's name
+
+
+def _excluding(filters: Params, excluded: frozenset[str]) -> Params:
+    return [*filters, *(("exclude", one) for one in sorted(excluded))]
 
 
 async def _list(nodes: Nodes, params: Params, url: str | None = None) -> Message:
@@ -301,6 +324,7 @@ class Pool(Changing):
         self.trusted, self.idle_s, self._filters = trusted, idle_s, filters
         self._trust_ends = math.inf
         self._polled: Chooser | None = None
+        self._next_best: Chooser | None = None  # see choose_except()
         self._is_cold = False
         self._error: AuroraError = AuroraStopped("stopped")
         self._tasks = asyncio.ensure_future(self._follow()), asyncio.ensure_future(self._tend())
@@ -349,11 +373,34 @@ class Pool(Changing):
         self._is_cold = self._is_cold and not ((is_complete or self._polled) and fresh())
         if (is_complete or self._polled) and not self._is_cold:
             self.choose = self.trusted = fresh
-            self._trust_ends = math.inf
+            self._trust_ends, self._next_best = math.inf, None
             return
         old = self.trusted or fresh
         ends = self._trust_ends = min(self._trust_ends, time.monotonic() + RETRY_CAP_S)
-        self.choose = lambda: (old() if time.monotonic() < ends else None) or fresh()
+        self.choose = lambda *ids: (old(*ids) if time.monotonic() < ends else None) or fresh(*ids)
+
+    async def choose_except(self, excluded: frozenset[str]) -> PeerInfo | None:
+        """The list has only the peers of the best grade. If all are excluded, a node must supply
+        the next best. A cached choice must survive an outage, so the last such response stands in
+        while the nodes fail, or lack a complete list."""
+        assert self.choose is not None
+        if (peer := self.choose(excluded)) or not self.choose():
+            return peer
+        last = self._next_best
+        try:
+            request = _best_list(self.watch._nodes, _excluding(self._filters, excluded))
+            # Once the watch has lost its node, do not spend a whole timeout on every call.
+            seconds = POLL_S if self.watch._stream is None else None
+            answer = await within(seconds, request, lambda: NO_RESPONSE)
+        except AuroraError as error:
+            if not error.may_succeed_elsewhere:
+                raise
+            return last(excluded) if last else None
+        fresh = _chooser(answer["peers"], "serving" in answer)
+        if last and answer.get("complete") is False:
+            return fresh() or last(excluded)
+        self._next_best = fresh
+        return fresh()
 
     async def first(self, or_none: bool = False) -> PeerInfo | None:
         await self.until(lambda: self.watch.is_over or self.choose and (or_none or self.choose()))
