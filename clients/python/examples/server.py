@@ -7,6 +7,7 @@ Usage: server.py [URL[,URL...] [PORT]]        (port 0: any free one)
 """
 
 import os
+import signal
 import socket
 import sys
 import threading
@@ -31,6 +32,7 @@ def main() -> None:
     url = sys.argv[1] if len(sys.argv) > 1 else os.environ.get("AURORA_NODE", "127.0.0.1:4780")
     port = int(sys.argv[2]) if len(sys.argv) > 2 else 9001
     client = AuroraP2PClient(url, archetypes=["answers"], port=port, check={}, auto_register=False)
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that `with` deregisters
     with client:
         client.start_listener(handler=answer)  # first, because it may choose the port
         client.register()

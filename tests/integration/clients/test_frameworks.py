@@ -21,6 +21,7 @@ from dialogue import LINE_TIMEOUT_S, Program
 from own_network import own_loopback
 from python_stage import CLIENT
 from test_documented_examples import FRAMEWORKS, ROOT
+from test_server_recipes import launch_command
 
 pytestmark = pytest.mark.extended("needs a browser")
 
@@ -129,7 +130,7 @@ def place(tmp_path: pathlib.Path) -> Iterator[Place]:
 
 def fastapi(place: Place, text: str) -> Callable[[], None]:
     folder = place.write("fastapi/main.py", text)
-    place.start(sys.executable, "-m", "uvicorn", "main:app", cwd=folder)
+    place.start(*launch_command("fastapi"), cwd=folder)
 
     return lambda: place.finds_the_printer("fastapi", "http://127.0.0.1:8000/printers")
 
@@ -150,10 +151,10 @@ def express(place: Place) -> None:
 
 def django(place: Place, text: str) -> Callable[[], None]:
     harness.run(sys.executable, "-m", "django", "startproject", "mysite", cwd=place.folder)
-    place.write("mysite/mysite/wsgi.py", text)
+    place.write("mysite/mysite/urls.py", text)
     folder = place.folder / "mysite"
-    place.start(sys.executable, "manage.py", "runserver", "8001", cwd=folder)
-    return lambda: place.has("django")
+    place.start(*launch_command("django"), cwd=folder)
+    return lambda: place.finds_the_printer("django", "http://127.0.0.1:8001/printers")
 
 
 def celery(place: Place, text: str) -> Callable[[], None]:
@@ -177,15 +178,14 @@ def celery(place: Place, text: str) -> Callable[[], None]:
 def deno(place: Place, text: str) -> Callable[[], None]:
     program = npm.PACKAGES / "@deno/linux-x64-glibc/deno"
     folder = place.write("deno/main.js", text)
-    place.start(program, "run", "--allow-net", "--allow-import", "--allow-env", "main.js",
-                cwd=folder)
+    place.start(*launch_command("deno", program), cwd=folder)
     return lambda: place.finds_the_printer("deno", "http://127.0.0.1:8002")
 
 
 def bun(place: Place, text: str) -> Callable[[], None]:
     folder = place.write("bun/main.js", text)
     (folder / "node_modules").symlink_to(npm.folder_of(SOURCES) / "node_modules")
-    place.start(npm.PACKAGES / "@oven/bun-linux-x64/bin/bun", "main.js", cwd=folder)
+    place.start(*launch_command("bun", npm.PACKAGES / "@oven/bun-linux-x64/bin/bun"), cwd=folder)
     return lambda: place.finds_the_printer("bun", "http://127.0.0.1:8003")
 
 

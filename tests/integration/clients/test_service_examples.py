@@ -22,6 +22,7 @@ from harness import BUILD, Cluster, aurora, free_port, run, secret_file, wait_un
 from history_peers import peer_environment
 from own_network import own_network  # noqa: F401 (a fixture)
 from releases import ROOT
+from test_server_recipes import launch_command
 from test_service_addresses import HERE, lan  # noqa: F401 (a fixture)
 
 pytestmark = pytest.mark.extended("needs Node.js and web frameworks")
@@ -53,7 +54,7 @@ def test_examples_with_a_port_have_a_check_and_heartbeats() -> None:
               for language in ("python", "javascript")]  # fmt: skip
     for page in (*guides, readme("python"), readme("web")):
         texts = [block.text for block in manual.parse(page)]
-        services = [text for text in texts if re.search(r"port(=|: )[1-9]", text)]
+        services = [text for text in texts if re.search(r"(?<!serve\({ )port(=|: )[1-9]", text)]
         assert services and "AURORA_NODE" in page
         for text in services:
             assert re.search("check[=:]", text) and re.search(r"start_?[hH]eartbeat\(", text), text
@@ -82,10 +83,10 @@ def start_services(stack: contextlib.ExitStack, folder: pathlib.Path, **variable
         stack.callback(os.killpg, program.process.pid, signal.SIGKILL)
 
     (folder / "main.py").write_text(manual.example("framework-fastapi"))
-    start(sys.executable, "-m", "uvicorn", "main:app")
+    start(*launch_command("fastapi"))
     run(sys.executable, "-m", "django", "startproject", "mysite", cwd=folder)
-    (folder / "mysite/mysite/wsgi.py").write_text(manual.example("framework-django"))
-    start("gunicorn", "-k", "gevent", "-b", "127.0.0.1:8001", "mysite.wsgi", cwd=folder / "mysite")
+    (folder / "mysite/mysite/urls.py").write_text(manual.example("framework-django"))
+    start(*launch_command("django"), "-k", "gevent", cwd=folder / "mysite")
     (folder / "tasks.py").write_text(manual.example("framework-celery"))
     start(sys.executable, "-m", "celery", "-A", "tasks", "-b", "memory://", "worker", "-c", "1")
     start(sys.executable, ROOT / "clients/python/examples/server.py")

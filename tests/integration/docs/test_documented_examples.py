@@ -65,6 +65,7 @@ def examples(*topics: str) -> Dict[str, List[Tuple[str, str]]]:
 
 EXAMPLES = examples(*TOPICS)
 FRAMEWORKS = examples("framework")  # test_frameworks.py runs these
+LAUNCHES = examples("launch")  # test_frameworks.py and test_server_recipes.py run these
 RETRIES = examples("retry")  # test_retry_examples.py runs these
 RECEIVERS = dict(EXAMPLES.pop("messages-receiving-in-a-program"))  # these need a sender
 
@@ -191,7 +192,7 @@ def is_shown(shown: str, lines: List[str]) -> bool:
 
 def test_every_program_in_the_api_pages_has_a_name_that_is_run() -> None:
     assert [topic for topic in TOPICS if not examples(topic)] == []
-    tested = {*examples(*TOPICS), *FRAMEWORKS, *RETRIES, *HELLO_EXAMPLES}
+    tested = {*examples(*TOPICS), *FRAMEWORKS, *LAUNCHES, *RETRIES, *HELLO_EXAMPLES}
     for path, page in manual.pages().items():
         blocks = manual.parse(page)
         if path.stem in TOPICS or any(block.name in tested for block in blocks):

@@ -26,6 +26,25 @@ EARLIER_CALLS = {
     "javascript": ("const options =",
                    "(await connect('web')).createConnection().end(); process.kill({pid}, 9);\n"),
 }
+# Code that blocks the program while the example connects. In Python, a full backlog keeps the
+# connection pending until a slow signal handler interrupts it.
+PAUSES = {
+    "python": """import signal, socket, time
+listener = socket.create_server(("127.0.0.1", PORT), backlog=0)
+filler = socket.create_connection(listener.getsockname())
+client.choose("web", cached=True)
+signal.signal(signal.SIGALRM, lambda *_: (listener.listen(9), time.sleep(0.4)))
+signal.setitimer(signal.ITIMER_REAL, 0.1)
+connect("web")""",
+    "javascript": """await once(net.createServer().listen(PORT, '127.0.0.1'), 'listening');
+const original = net.connect;
+net.connect = (...target) => {
+  process.nextTick(Atomics.wait, new Int32Array(new SharedArrayBuffer(4)), 0, 0, 400);
+  return original(...target);
+};
+await connect('web');
+process.exit(0);""",
+}
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -83,11 +102,21 @@ def test_example_retries_only_failed_connections(cluster, tmp_path, server, fail
     assert run("POST").returncode != 0
     assert server.methods == ["GET", "POST"]
 
-    # A program that has made one call keeps working without its node.
-    for port in failed_ports:
-        assert node.register(f"failed-{port}", ["other"], port, "127.0.0.1").ok
+    # A program that has made one call keeps working without its node, despite failed instances.
     call, earlier_call = EARLIER_CALLS[language]
     done = run("GET", (call, earlier_call.format(pid=node.process.pid) + call))
     assert (done.returncode, done.stdout.strip()) == (0, "hello"), done.stderr
     assert node.process.wait(40) == -signal.SIGKILL
     node.kill()
+
+
+@pytest.mark.parametrize("language", PROGRAMS)
+def test_example_does_not_blame_its_own_pause_on_the_server(node, tmp_path, language):
+    shutil.copytree(harness.BUILD / "web", tmp_path / "node_modules" / "aurora-p2p")
+    port = harness.free_port()
+    assert node.register("web-1", ["web"], port, "127.0.0.1").ok
+    text = example(f"retry-{language}").partition(EARLIER_CALLS[language][0])[0]
+    text += PAUSES[language].replace("PORT", str(port))
+    (tmp_path / PROGRAMS[language][1]).write_text(text)
+    harness.run(*PROGRAMS[language], cwd=tmp_path,
+                env=harness.environment(AURORA_NODE=node.http, PYTHONPATH=str(CLIENT)))
