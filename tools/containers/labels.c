@@ -182,8 +182,11 @@ static void labels_warn_unpublished(const struct conversion *c, const char *labe
     else
         labels_warn(c,
                     "label %s: port %u is not published; if other hosts need it, "
-                    "add " BINDING_ADVICE("%u%s"),
-                    label, port, port, is_udp ? "/udp" : "");
+                    "add " BINDING_ADVICE("%u%s") "%s",
+                    label, port, port, is_udp ? "/udp" : "",
+                    label_is(label, PORT_LABEL)
+                        ? ". Until then, they get none of its routers, even those with a login"
+                        : "");
 }
 
 /* Labels name the container's own ports, and the registry gets the published ones. Warns if the

@@ -106,7 +106,8 @@ void clash_log_unguarded(struct container *container, const struct label *router
     container->logged_unverified = router->name_hash;
     log_say(LOG_LEVEL_WARNING, "consul.router_unguarded",
             "a container gets no routes, because its router could bypass the login of one of the "
-            "owner's routers; give the owner's routers a rule instead of the default one",
+            "owner's routers; give both routers a rule instead of the default one, and priorities "
+            "that differ by at least 2",
             log_text("peer_id", clash_text(id, sizeof id, container->peer_id)),
             log_text("label", clash_text(key, sizeof key, router->name)),
             log_text("owner", clash_text(owner_id, sizeof owner_id, owner->peer_id)));
@@ -130,8 +131,8 @@ void clash_find_problems(const struct routing *routing, struct node_problems *li
             node_problems_report(list, &fault, "%s: a name in its labels belongs to %s", id,
                                  clash_text(owner_id, sizeof owner_id, one->rival->peer_id));
         } else {
-            fault.next_step = "give the router with the login a rule; the log event "
-                              "consul.router_unguarded shows its container";
+            fault.next_step = "give both routers a rule, and priorities that differ by at least 2; "
+                              "the log event consul.router_unguarded shows the containers";
             node_problems_report(list, &fault, "%s: its router could bypass a login", id);
         }
     }

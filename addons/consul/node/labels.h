@@ -29,7 +29,6 @@ struct label {
     bool is_common;    /* see group_admit */
     bool leaves_stack; /* see stack.h */
     bool is_update;    /* in a router's first label: see overlap_mark_updates */
-    int64_t raised_to; /* in a router's first label: see guard_raise; or 0 */
 };
 
 struct labels {

@@ -7,10 +7,8 @@
 
 static uint64_t outcome_add_guards(uint64_t hash, const struct container *container)
 {
-    for (size_t i = 0; i < container->labels->count; i++) {
-        hash = fnv64_add(hash, span_of(&container->labels->all[i].raised_to, sizeof(int64_t)));
+    for (size_t i = 0; i < container->labels->count; i++)
         hash = fnv64_add(hash, span_of(&container->labels->all[i].is_update, sizeof(bool)));
-    }
     return fnv64_add(hash, span_of(&container->digest, sizeof container->digest));
 }
 
@@ -18,8 +16,7 @@ static uint64_t outcome_add_guards(uint64_t hash, const struct container *contai
 static uint64_t outcome_of_labels(const struct routing *routing, const struct container *container)
 {
     const struct labels *labels = container->labels;
-    uint64_t hash =
-        routing->verifies_names ? outcome_add_guards(FNV64_START, container) : FNV64_START;
+    uint64_t hash = FNV64_START;
     struct reference reference;
 
     for (size_t i = 0; labels->has_renamed && i < labels->count; i++)

@@ -13,7 +13,6 @@
 struct overlap_pass {
     struct routing *routing;
     struct table sets; /* definers and refused containers, by stack or by the name of a service */
-    bool has_raised;
 };
 
 /* Takes the text up to the next separator outside brackets and quotes, without outer spaces. */
@@ -84,12 +83,12 @@ static bool overlap_in_lists(struct span left, struct span right, struct span ta
 /* A rule that spells out the default rule's host name is at least as long as that rule. */
 static bool overlap_is_below_default(const struct guard_router *router)
 {
-    bool is_below = !router->is_estimate && router->given < (int64_t)router->rule.len;
+    bool is_below = !router->is_estimate && router->priority < (int64_t)router->rule.len;
 
     for (struct span rest = router->rule; rest.len > 0 && !is_below;)
         is_below = overlap_take_host(&rest).len == 0;
     is_below |= !router->is_estimate && !router->has_rule;
-    return is_below && router->given < LONGEST_DEFAULT_RULE;
+    return is_below && router->priority < LONGEST_DEFAULT_RULE;
 }
 
 bool overlap_is_below(const struct guard_router *lower, const struct guard_router *upper)
@@ -98,9 +97,10 @@ bool overlap_is_below(const struct guard_router *lower, const struct guard_route
         !overlap_in_lists(lower->entry_points, upper->entry_points, overlap_take_entry_point))
         return false;
     if (!upper->label->is_http) /* Traefik tries TCP routers before HTTP routers */
-        return upper->has_rule && (lower->label->is_http || lower->given < upper->given);
+        return upper->has_rule && (lower->label->is_http || lower->priority < upper->priority);
     return lower->label->is_http && overlap_in_lists(lower->rule, upper->rule, overlap_take_host) &&
-           (upper->is_estimate ? overlap_is_below_default(lower) : lower->given < upper->given);
+           (upper->is_estimate ? overlap_is_below_default(lower)
+                               : lower->priority < upper->priority);
 }
 
 /* Returns true if one of the old instance's routers may match requests of `new`. */
@@ -139,16 +139,53 @@ static void overlap_mark_updates(const struct routing *routing, const struct con
     mem_free(all);
 }
 
-/* No guard keeps the requests of `upper` from a router below it in these cases:
- * - In one container, the guard of a default rule is too low, as only Traefik knows its length.
- * - Another container cannot carry that guard, since the rule would mean its own host name. */
-static bool overlap_is_unguarded(const struct guard_router *lower, const struct guard_router *upper,
-                                 bool is_same_container)
+bool overlap_ties(const struct guard_router *lower, const struct guard_router *upper)
 {
-    if (!upper->has_guard || upper->has_rule)
-        return false;
-    return is_same_container ? upper->is_estimate && lower->priority >= guard_priority(upper)
-                             : lower->has_rule;
+    return lower->label->is_http == upper->label->is_http && !lower->is_estimate &&
+           !upper->is_estimate && lower->priority == guard_priority(upper);
+}
+
+/* The default rule's length is unknown, unless it must have a host name of this router's rule. */
+static bool overlap_may_tie_with_default(const struct guard_router *router)
+{
+    bool may_tie = !router->has_rule;
+
+    for (struct span rest = router->rule; rest.len > 0 && !may_tie;) {
+        size_t len = overlap_take_host(&rest).len;
+
+        may_tie = len == 0 || guard_priority(router) == (int64_t)(len + strlen("Host(``)"));
+    }
+    return may_tie && guard_priority(router) <= LONGEST_DEFAULT_RULE;
+}
+
+/* Returns true if `upper` gets all requests that match both rules, so that `lower` loses none if
+ * its rule excludes them. */
+static bool overlap_can_exclude(const struct guard_router *lower, const struct guard_router *upper)
+{
+    bool is_covered = lower->entry_points.len > 0 || upper->entry_points.len == 0;
+
+    for (struct span rest = lower->entry_points; rest.len > 0 && is_covered;)
+        is_covered = overlap_in_lists(overlap_take_entry_point(&rest), upper->entry_points,
+                                      overlap_take_entry_point);
+    return is_covered && lower->label->is_http && lower->has_rule && upper->has_rule &&
+           lower->has_tls == upper->has_tls && lower->context == upper->context;
+}
+
+/* No guard keeps the requests of `upper` from `lower`, a router of `back`, in these cases:
+ * - In one container, the guard of a default rule is too low, as only Traefik knows its length.
+ * - Another container cannot carry that guard, since the rule would mean its own host name.
+ * - The guard may tie with `lower`, whose rule cannot exclude those requests. */
+static bool overlap_is_unguarded(const struct guard_router *lower, const struct guard_router *upper,
+                                 const struct labels *back, bool is_same_container)
+{
+    if (!is_same_container && !upper->has_rule)
+        return upper->has_guard && lower->has_rule;
+    if (upper->is_estimate)
+        return lower->priority >= guard_priority(upper);
+    if (lower->is_estimate && upper->label->is_http)
+        return (is_same_container || labels_define(back, upper->service)) &&
+               overlap_may_tie_with_default(upper);
+    return overlap_ties(lower, upper) && !overlap_can_exclude(lower, upper);
 }
 
 /* Makes the containers with this router carry the sidecar's guards. */
@@ -162,14 +199,6 @@ static void overlap_add_sidecar(struct routing *routing, uint64_t router, struct
     table_add(&routing->sidecars, router, sidecar);
 }
 
-/* Returns false if the guard of `upper` is clear of `lower` already. Against the default rule, that
- * is so unless the rule may be exactly one shorter than the priority of `upper`. */
-static bool overlap_may_tie(const struct guard_router *lower, const struct guard_router *upper)
-{
-    return !lower->is_estimate || overlap_is_below_default(upper) ||
-           (upper->given != (int64_t)upper->rule.len && upper->given <= LONGEST_DEFAULT_RULE + 1);
-}
-
 /* Compares two containers, which may be the same. */
 static void overlap_compare(struct overlap_pass *pass, struct container *back,
                             struct container *front)
@@ -181,40 +210,17 @@ static void overlap_compare(struct overlap_pass *pass, struct container *back,
     size_t upper_count = guard_plan(front->labels, &upper);
     for (size_t i = 0; i < lower_count; i++)
         for (size_t k = 0; k < upper_count && !back->is_unguarded; k++) {
-            if (!overlap_is_below(&lower[i], &upper[k]))
+            if ((back == front && !upper[k].has_guard) || !overlap_is_below(&lower[i], &upper[k]))
                 continue;
-            back->is_unguarded = overlap_is_unguarded(&lower[i], &upper[k], back == front);
+            back->is_unguarded =
+                overlap_is_unguarded(&lower[i], &upper[k], back->labels, back == front);
             if (back->is_unguarded)
                 clash_log_unguarded(back, lower[i].label, front);
-            if (back->is_unguarded || (back == front && !upper[k].has_guard))
-                continue;
-            if (back != front)
+            else if (back != front)
                 overlap_add_sidecar(pass->routing, lower[i].label->name_hash, front);
-            if (overlap_may_tie(&lower[i], &upper[k]))
-                pass->has_raised |= guard_raise(front->labels, &upper[k], &lower[i]);
         }
     mem_free(lower);
     mem_free(upper);
-}
-
-/* If a refused container's router has risen, so does the one that has its name. Both may have the
- * same rule, and the guard must not get ahead. */
-static void overlap_raise_owners(struct overlap_pass *pass, const struct container *refused)
-{
-    struct guard_router *all, *owned;
-    size_t count = guard_plan(refused->labels, &all);
-
-    for (const struct guard_router *one = all; one < all + count; one++) {
-        const struct claim *claim = claim_find(pass->routing, one->label->name_hash);
-
-        if (one->label->raised_to == 0 || claim == NULL || claim->holder == NULL)
-            continue;
-        for (size_t i = guard_plan(claim->holder->labels, &owned); i-- > 0;)
-            if (owned[i].label->name_hash == one->label->name_hash && owned[i].given >= one->given)
-                pass->has_raised |= guard_raise(claim->holder->labels, &owned[i], one);
-        mem_free(owned);
-    }
-    mem_free(all);
 }
 
 /* Adds the container's definer to a set, and compares it with the others there. */
@@ -233,9 +239,8 @@ static void overlap_join(struct overlap_pass *pass, uint64_t key, const struct c
     table_add(sets, key, definer);
 }
 
-/* Compares the containers of a Compose project on a host, and those that use the same service.
- * Returns true if a router has risen. */
-static bool overlap_compare_all(struct routing *routing)
+/* Compares the containers of a Compose project on a host, and those that use the same service. */
+static void overlap_compare_all(struct routing *routing)
 {
     struct overlap_pass pass = {.routing = routing};
     struct reference to;
@@ -248,8 +253,6 @@ static bool overlap_compare_all(struct routing *routing)
             overlap_join(&pass, container->stack, container);
         if (stack_definer(container) != container)
             continue;
-        if (container->definer == NULL)
-            overlap_raise_owners(&pass, container);
         overlap_compare(&pass, container, container);
         for (const struct label *one = labels->all; one < labels->all + labels->count; one++) {
             if (one->kind == LABEL_SERVICE && !one->is_renamed && container->definer != NULL)
@@ -261,7 +264,6 @@ static bool overlap_compare_all(struct routing *routing)
         }
     }
     table_free(&pass.sets);
-    return pass.has_raised;
 }
 
 void overlap_check(struct routing *routing)
@@ -270,15 +272,12 @@ void overlap_check(struct routing *routing)
         struct container *container = routing->all[i];
 
         container->is_unguarded = false;
-        for (size_t k = 0; k < container->labels->count; k++) {
-            container->labels->all[k].raised_to = 0;
+        for (size_t k = 0; k < container->labels->count; k++)
             container->labels->all[k].is_update = false;
-        }
         if (container->definer == NULL)
             overlap_mark_updates(routing, container);
     }
-    while (overlap_compare_all(routing))
-        continue; /* this ends, because a router rises only above lower or refused ones */
+    overlap_compare_all(routing);
     for (size_t i = 0; i < routing->count; i++)
         if (stack_definer(routing->all[i])->is_unguarded)
             routing->all[i]->definer = NULL;

@@ -210,7 +210,7 @@ static void tags_add_guard(const struct tag_writer *writer, const struct labels 
                            const struct guard_router *router)
 {
     char suffix[sizeof "-guard" + SUFFIX_BYTES], middleware[sizeof "aurora-deny" + SUFFIX_BYTES];
-    uint64_t digest = labels_digest(labels) + (uint64_t)router->priority;
+    uint64_t digest = labels_digest(labels);
     bool is_http = router->label->is_http;
     struct buffer key, *tags = writer->tags;
 
@@ -240,48 +240,76 @@ static void tags_add_guard(const struct tag_writer *writer, const struct labels 
     buffer_free(&key);
 }
 
-/* Adds the guards of the other containers' routers above this one, because Traefik forgets their
- * labels while they get no traffic. Each may lead to a login proxy. A default rule would mean
- * another host name here. */
-static bool tags_add_guards_above(const struct tag_writer *writer, const struct guard_router *lower)
+/* Keeps the requests of the routers in `labels` from a lower router, in case Traefik loses them:
+ * - Adds their guards if they are another container's, because Traefik forgets its labels while it
+ *   gets no traffic. Each may lead to a login proxy. A default rule would mean another host here.
+ * - Appends to `excluded` the rules of those whose guards would tie with the lower router. */
+static void tags_guard_against(const struct tag_writer *writer, const struct labels *labels,
+                               const struct guard_router *lower, struct buffer *excluded)
 {
-    const struct container *sidecar;
-    size_t before = writer->tags->len;
+    struct guard_router *all;
+    size_t count = guard_plan(labels, &all);
+    bool is_own = labels == writer->definition;
 
-    TABLE_FOREACH(sidecar, &writer->routing->sidecars, lower->label->name_hash) {
-        struct guard_router *all;
-        size_t count = guard_plan(sidecar->labels, &all);
-
-        for (size_t i = 0; i < count; i++)
-            if (all[i].has_rule && overlap_is_below(lower, &all[i]))
-                tags_add_guard(writer, sidecar->labels, &all[i]);
-        mem_free(all);
+    for (const struct guard_router *one = all; one < all + count; one++) {
+        if (!one->has_rule || (is_own && !one->has_guard) || !overlap_is_below(lower, one))
+            continue;
+        if (!is_own)
+            tags_add_guard(writer, labels, one);
+        if (overlap_ties(lower, one)) {
+            buffer_add_text(excluded, " && !(");
+            buffer_add_span(excluded, one->rule);
+            buffer_add_text(excluded, ")");
+        }
     }
-    return writer->tags->len > before;
+    mem_free(all);
 }
 
-/* Adds the priorities and guards of the routers. Traefik creates no default router beside a
- * sidecar's guard, so that router then needs a tag. */
-static void tags_add_guards(const struct tag_writer *writer)
+/* These are the labels that tags_add_router adds. */
+static bool tags_is_rule_or_priority(const struct label *label)
+{
+    return label->kind == LABEL_ROUTER && (labels_field_begins(label, "priority") ||
+                                           ascii_equal_nocase(label->field, span_of_text("rule")));
+}
+
+/* Adds a router's rule, priority and guards. Traefik creates no default router beside a sidecar's
+ * guard, so that router then needs a tag. */
+static void tags_add_router(const struct tag_writer *writer, const struct guard_router *router)
+{
+    const struct labels *own = writer->definition;
+    const struct container *sidecar;
+    struct buffer rule, *tags = writer->tags;
+
+    buffer_init(&rule, SIZE_MAX / 2);
+    buffer_add_text(&rule, "(");
+    buffer_add_span(&rule, router->rule);
+    buffer_add_text(&rule, ")");
+    size_t plain_len = rule.len, tags_len = tags->len;
+    tags_guard_against(writer, own, router, &rule);
+    TABLE_FOREACH(sidecar, &writer->routing->sidecars, router->label->name_hash)
+        tags_guard_against(writer, sidecar->labels, router, &rule);
+    if (rule.len > plain_len) {
+        tag_add(tags, router->label->name, ".rule=", buffer_span(&rule));
+        tags_add_priority(tags, router->label->name, router->priority);
+    } else if (router->label->is_implicit && tags->len > tags_len) {
+        tags_add_priority(tags, router->label->name, 0);
+    } else {
+        for (const struct label *one = router->label; one < own->all + own->count; one++)
+            if (one->name_hash == router->label->name_hash && tags_is_rule_or_priority(one))
+                tags_add_label(writer, own, one);
+    }
+    if (router->has_guard)
+        tags_add_guard(writer, own, router);
+    buffer_free(&rule);
+}
+
+static void tags_add_routers(const struct tag_writer *writer)
 {
     struct guard_router *all;
     size_t count = guard_plan(writer->definition, &all);
 
-    for (const struct guard_router *one = all; one < all + count; one++) {
-        const struct label *given =
-            labels_find(writer->definition, &(struct label){.name_hash = one->label->name_hash,
-                                                            .field = span_of_text("priority")});
-
-        bool has_sidecar = tags_add_guards_above(writer, one);
-        if (one->priority != one->given)
-            tags_add_priority(writer->tags, one->label->name, one->priority);
-        else if (given != NULL)
-            tags_add_label(writer, writer->definition, given);
-        else if (one->label->is_implicit && has_sidecar)
-            tags_add_priority(writer->tags, one->label->name, 0);
-        if (one->has_guard)
-            tags_add_guard(writer, writer->definition, one);
-    }
+    for (size_t i = 0; i < count; i++)
+        tags_add_router(writer, &all[i]);
     mem_free(all);
 }
 
@@ -297,8 +325,8 @@ static void tags_add_definition(const struct tag_writer *writer)
 
         while (first->name_hash != label->name_hash)
             first++;
-        if (has_guards && label->kind == LABEL_ROUTER && labels_field_begins(label, "priority"))
-            continue; /* see tags_add_guards */
+        if (has_guards && tags_is_rule_or_priority(label))
+            continue;
         if (label->kind == LABEL_SERVICE) {
             tags_add_service(writer, label, first == label);
         } else if (label->kind == LABEL_SHARED && first == label) {
@@ -309,7 +337,7 @@ static void tags_add_definition(const struct tag_writer *writer)
         }
     }
     if (has_guards)
-        tags_add_guards(writer);
+        tags_add_routers(writer);
     tags_add_dependencies(writer);
     /* Replicas get their definer's names, or the default rule would define their router twice. */
     if (definition->container.len > 0)

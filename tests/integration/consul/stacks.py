@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import collections
 import dataclasses
+import functools
 import itertools
 import random
 import re
@@ -64,12 +65,19 @@ def priority(router: dict[str, str]) -> int:
     return int(router.get("priority", 0)) or len(router["rule"])
 
 
+@functools.cache
+def rule_matches(rule: str, host: str, path: str) -> bool:
+    """Traefik's operators have the same precedence as Python's."""
+    facts = f"Host(`{host}`)", f"Path(`{path}`)"
+    terms = re.sub(r"\w+\(`[^`]*`\)", lambda term: str(term[0] in facts), rule)
+    return bool(eval(terms.replace("&&", "and").replace("||", "or").replace("!", "not ")))
+
+
 def winners(candidates: list[dict[str, str]], request: Request) -> list[dict[str, str]]:
     """The highest priority wins, and a tie may go either way."""
     entry, host, path = request
-    facts = {f"Host(`{host}`)", f"Path(`{path}`)"}
     matches = [one for one in candidates if entry in one.get("entrypoints", entry).split(",")
-               and any(set(part.split(" && ")) <= facts for part in one["rule"].split(" || "))]
+               and rule_matches(one["rule"], host, path)]
     return [one for one in matches if all(priority(one) >= priority(o) for o in matches)]
 
 
@@ -160,7 +168,7 @@ def random_labels(chance: random.Random) -> Labels:
         drawn[f"routers.{name}.entrypoints"] = pick(["", "", "", "inner", "outer,inner"])
         drawn[f"routers.{name}.middlewares"] = pick(references)
         drawn[f"routers.{name}.service"] = pick([""] * 9 + ["web", "shop-web", "web-shop"])
-        drawn[f"routers.{name}.priority"] = pick(["1", "2", "12", "31", *[""] * 5])
+        drawn[f"routers.{name}.priority"] = pick(["1", "2", "3", "10", "29", "31", *[""] * 7])
     return {f"traefik.http.{key}": value for key, value in drawn.items() if value}
 
 

@@ -9,7 +9,7 @@ import pytest
 
 from harness import Node
 from stacks import FORBIDDEN, Labels, predict
-from test_consul_labels import ENABLED, PORT, container, labels_of
+from test_consul_labels import DISABLED, ENABLED, PORT, container, labels_of
 from test_consul_routes import add, report
 from test_verified_names import HOME, PRIVATE, compose, routers
 from test_verified_names import fixture_guided  # noqa: F401  (fixture)
@@ -61,17 +61,45 @@ def test_changed_rule_takes_no_request_from_the_old_instance(guided: Node) -> No
 
 
 def test_guard_does_not_tie_with_the_default_rule(guided: Node) -> None:
-    request, length = ("outer", DEFAULT_HOST, "/"), len(f"Host(`{DEFAULT_HOST}`)")
-    for closed in [{"priority": str(length + 1)},
-                   {"priority": str(length + 1), "rule": f"Host(`{DEFAULT_HOST}`)"},
-                   {"rule": "Path(`/`) || Path(`/".ljust(length - 1, "x") + "`)"}]:  # fmt: skip
-        compose(guided, "p-web", 1, routers(public={"entrypoints": "outer"},
-                                            closed={"middlewares": "gone@file", **closed}))
-        assert predict(guided)[request] == {FORBIDDEN}, closed
+    rule = f"Host(`{DEFAULT_HOST}`)"
+    request, tie = ("outer", DEFAULT_HOST, "/"), len(rule) + 1
+    for fields, results in [({"priority": "263"}, {FORBIDDEN}), ({"priority": str(tie)}, set()),
+                            ({"priority": str(tie + 1), "rule": rule}, {FORBIDDEN}),
+                            ({"priority": str(tie), "rule": rule}, set()),
+                            ({"priority": str(tie), "rule": "Path(`/`)"}, set())]:  # fmt: skip
+        closed = {"middlewares": "gone@file", **fields}
+        compose(guided, "p-web", 1, routers(public={"entrypoints": "outer"}, closed=closed))
+        assert predict(guided)[request] == results, closed
     compose(guided, "p-web", 1, {})
     compose(guided, "p-login", 2, routers(closed=closed))
-    report(guided, "p-login", maintenance=True)
-    assert predict(guided)[request] == {FORBIDDEN}
+    assert labels_of(guided, "p-web")["p-web"] != DISABLED
+    compose(guided, "p-login", 2, routers(closed={**closed, "service": "p-web"}))
+    assert labels_of(guided, "p-web")["p-web"] == DISABLED
+
+
+def test_no_router_passes_the_login_of_another_project(guided: Node) -> None:
+    compose(guided, "p-web", 1, routers(**{f"r{n}": {
+        "rule": "Host(`a`)", "priority": str(n), "middlewares": "all@docker"} for n in (1, 2, 3)}))
+    compose(guided, "q-login", 2, routers(admin={"rule": ADMIN, "priority": "4"}))
+    results = predict(guided)
+    assert (results[HOME], results[PRIVATE]) == ({("127.0.1.1", "docker")}, {("127.0.1.2", "")})
+
+
+def test_rule_excludes_only_requests_that_the_router_above_gets(guided: Node) -> None:
+    for public, closed, can_exclude in [
+        ({}, {}, True), ({"entrypoints": "outer"}, {"entrypoints": "inner, outer"}, True),
+        ({"tls": "true"}, {"tls.certresolver": "x"}, True), ({"tls": "false"}, {}, True),
+        ({}, {"entrypoints": "outer"}, False), ({}, {"tls": "true"}, False),
+        ({"entrypoints": "outer,inner"}, {"entrypoints": "outer"}, False),
+        ({"tls": "true"}, {"tls.options": "mutual@file"}, False), ({}, {"ruleSyntax": "v2"}, False),
+        ({"parentRefs": "x@file"}, {}, False), ({"rule": "", "priority": "9"}, {}, False),
+        ({}, {"rule": ""}, False),
+    ]:  # fmt: skip
+        compose(guided, "p-web", 1, routers(public={"rule": "Host(`a`)", **public}, closed={
+            "rule": ADMIN, "priority": "10", "middlewares": "gone@file", **closed}))  # fmt: skip
+        found = labels_of(guided, "p-web")["p-web"]
+        expected = routers(public={"rule": f"(Host(`a`)) && !({ADMIN})", "priority": "9"})
+        assert found.items() >= (expected if can_exclude else DISABLED).items(), (public, closed)
 
 
 def test_fallback_in_another_project_gets_the_requests(guided: Node) -> None:
@@ -112,10 +140,3 @@ def test_using_a_service_makes_a_neighbour_but_clashing_with_it_does_not(guided:
     container(guided, "other", "other", 2, routers(admin={"rule": ADMIN, "service": "shop"}))
     report(guided, "other", maintenance=True)
     assert predict(guided)[PRIVATE] == {FORBIDDEN}
-
-
-def test_router_keeps_its_priority_if_its_guard_cannot_tie(guided: Node) -> None:
-    labels = routers(public={"entrypoints": "outer"}, admin={"rule": ADMIN, "middlewares": "a"})
-    compose(guided, "p-web", 1, labels)
-    compose(guided, "p-refused", 2, routers(public={"rule": "Host(`a`) && Path(`/admi`)"}))
-    assert "traefik.http.routers.admin.priority" not in labels_of(guided, "p-web")["p-web"]

@@ -146,17 +146,19 @@ def test_guard_has_the_tls_options_and_ties_with_no_lower_router(guided: Node) -
     for low, high in (1, 2), (-1, 1), (7, 8):
         compose(guided, "p-web", 1, {
             BLOG: "Host(`a`)", BLOG.replace("rule", "priority"): str(low),
+            BLOG.replace("rule", "tls.options"): "mutual@file",
             RULE: "Path(`/admin`)", RULE.replace("rule", "priority"): str(high),
             CHAIN: "gone@file", RULE.replace("rule", "tls.options"): "mutual@file"})  # fmt: skip
         results = predict(guided)
         assert (results[HOME], results[PRIVATE]) == ({("127.0.1.1", "")}, {FORBIDDEN})
-    assert list(labels_with_guards(guided, "p-web")["p-web"].values()).count("mutual@file") == 2
+    assert list(labels_with_guards(guided, "p-web")["p-web"].values()).count("mutual@file") == 3
 
 
 def test_sidecar_in_maintenance_keeps_its_path_closed(guided: Node) -> None:
     compose(guided, "p-web", 1, {BLOG: "Host(`a`)"})
     assert predict(guided)[PRIVATE] == {("127.0.1.1", "")}
-    compose(guided, "p-login", 2, {RULE: "Path(`/admin`)", CHAIN: "auth@docker", SERVICE: "p-web"})
+    compose(guided, "p-login", 2, {RULE: "Host(`a`) && Path(`/admin`)", CHAIN: "auth@docker",
+                                   SERVICE: "p-web"})  # fmt: skip
     assert predict(guided)[PRIVATE] == {("127.0.1.1", "docker")}
     report(guided, "p-login", maintenance=True)
     assert predict(guided)[PRIVATE] == {FORBIDDEN}

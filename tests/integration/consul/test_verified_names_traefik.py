@@ -125,6 +125,17 @@ def test_missing_login_does_not_open_its_path(traefik: pathlib.Path, town: Town)
     wait_until(lambda: send(("outer", "a", "/admin")) == {("127.0.1.1", "ada")}, 60, "it logs in")
 
 
+def test_adjacent_priorities_keep_their_order(traefik: pathlib.Path, town: Town) -> None:
+    labels = {BLOG: "Host(`a`) || Host(`b`)", BLOG.replace("rule", "priority"): "99",
+              RULE: "Host(`a`) && Path(`/x`) || Path(`/y`)",
+              RULE.replace("rule", "priority"): "100", CHAIN: "gone@file"}  # fmt: skip
+    container(town.node, "site", "shop", 1, labels, address="127.0.1.1", port=8080)
+    start_traefik(town, traefik)
+    wait_until(lambda: send(("outer", "a", "/")), 60, "the site is routed")
+    assert send(("outer", "a", "/")) == send(("outer", "b", "/x")) == {("127.0.1.1", "")}
+    assert send(("outer", "a", "/x")) == send(("outer", "b", "/y")) == {FORBIDDEN}
+
+
 def test_guard_closes_tcp_connections(traefik: pathlib.Path, town: Town) -> None:
     labels = {f"traefik.tcp.routers.{key}": value for key, value in {
         "all.rule": "HostSNI(`*`)", "admin.rule": "ClientIP(`127.0.0.0/8`)",
