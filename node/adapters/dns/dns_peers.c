@@ -108,45 +108,112 @@ static void list_add(struct dns_list *list, const struct view_peer *peer)
     list->all[list->count++] = (struct dns_pick){.peer = peer};
 }
 
-/* Adds the peers of all archetypes with this canonical name, such as "Web" and "WEB". Adds a peer
- * only once, even if it has several of them. A sample would be faster, but could miss the only peer
- * that is healthy, or in the requested zone. */
-static void list_fill(struct dns_peers *peers, struct dns_list *list, struct span archetype)
-{
-    size_t count = view_archetypes_like(peers->view, archetype, NULL, 0), total = 0;
+/* The archetypes that have one canonical name, such as "Web" and "WEB". */
+struct archetype_set {
+    const struct view_archetype **all;
+    size_t count;
+    size_t peer_count; /* counts a peer once for each spelling that it has */
+};
 
-    if (count == 0)
-        return;
-    const struct view_archetype **spellings = mem_alloc(count * sizeof(struct view_archetype *));
-    view_archetypes_like(peers->view, archetype, spellings, count);
-    for (size_t i = 0; i < count; i++)
-        total += spellings[i]->peers.count;
-    if (count > 1)
-        dns_seen_begin(&peers->seen, total);
-    for (size_t i = 0; i < count; i++) {
+/* The caller frees `all`. */
+static struct archetype_set archetype_set_of(const struct view *view, struct span canonical)
+{
+    struct archetype_set found = {.count = view_archetypes_like(view, canonical, NULL, 0)};
+
+    if (found.count == 0)
+        return found;
+    found.all = mem_alloc(found.count * sizeof(struct view_archetype *));
+    view_archetypes_like(view, canonical, found.all, found.count);
+    for (size_t i = 0; i < found.count; i++)
+        found.peer_count += found.all[i]->peers.count;
+    return found;
+}
+
+/* Adds the peers of all spellings. Adds a peer only once, even if it has several of them. A sample
+ * would be faster, but could miss the only peer that is healthy, or in the requested zone. */
+static void list_fill(struct dns_peers *peers, struct dns_list *list,
+                      const struct archetype_set *spellings)
+{
+    if (spellings->count > 1)
+        dns_seen_begin(&peers->seen, spellings->peer_count);
+    for (size_t i = 0; i < spellings->count; i++) {
         struct peer_order_place place = {0, 0};
 
-        for (size_t left = spellings[i]->peers.count; left > 0; left--) {
-            const struct view_peer *peer = peer_order_any(&spellings[i]->peers, &place);
+        for (size_t left = spellings->all[i]->peers.count; left > 0; left--) {
+            const struct view_peer *peer = peer_order_any(&spellings->all[i]->peers, &place);
 
-            if (count == 1 || dns_seen_add(&peers->seen, (uintptr_t)peer))
+            if (spellings->count == 1 || dns_seen_add(&peers->seen, (uintptr_t)peer))
                 list_add(list, peer);
         }
     }
-    mem_free(spellings);
 }
 
-/* Keeps only the peers that also have this archetype: adds its peers, and keeps the duplicates. */
-static void list_intersect(struct dns_peers *peers, struct dns_list *list, struct span archetype)
+/* Prefetches the peers after this index: they are scattered in memory, and waiting for each of them
+ * would take most of the time. GCC may drop a call that only prefetches, unless it is inlined. */
+__attribute__((always_inline)) static inline void list_prefetch(const struct dns_list *list,
+                                                                size_t index)
 {
+    if (index + DNS_PREFETCH < list->count)
+        __builtin_prefetch(list->all[index + DNS_PREFETCH].peer);
+    if (index + DNS_PREFETCH / 2 < list->count)
+        __builtin_prefetch(list->all[index + DNS_PREFETCH / 2].peer->record->bytes);
+}
+
+static bool peer_has_any(const struct view *view, const struct view_peer *peer,
+                         const struct table *archetypes)
+{
+    const struct view_archetype *archetype;
+    struct record record;
+
+    statement_record_of(peer->record, &record);
+    for (size_t i = 0; i < record.peer.archetype_count; i++) {
+        uint64_t hash = view_hash(view, record.peer.archetypes[i]);
+
+        TABLE_FOREACH(archetype, archetypes, hash)
+            if (span_equal(archetype->name, record.peer.archetypes[i]))
+                return true;
+    }
+    return false;
+}
+
+/* Keeps only the peers that also have one of these spellings. Clients can register any number of
+ * spellings, so all but the first are looked up in a table. */
+static void list_intersect(const struct view *view, struct dns_list *list,
+                           const struct archetype_set *spellings)
+{
+    struct table others = {0};
     size_t kept = 0;
 
-    list_fill(peers, list, archetype);
-    dns_seen_begin(&peers->seen, list->count);
-    for (size_t i = 0; i < list->count; i++)
-        if (!dns_seen_add(&peers->seen, (uintptr_t)list->all[i].peer))
+    for (size_t i = 1; i < spellings->count; i++)
+        table_add(&others, spellings->all[i]->hash,
+                  view_archetype_find(view, spellings->all[i]->name));
+    for (size_t i = 0; spellings->count > 0 && i < list->count; i++) {
+        list_prefetch(list, i);
+        if (view_peer_has(list->all[i].peer, spellings->all[0]->name) ||
+            (spellings->count > 1 && peer_has_any(view, list->all[i].peer, &others)))
             list->all[kept++] = list->all[i];
+    }
     list->count = kept;
+    table_free(&others);
+}
+
+/* Adds the peers that have the name's archetype, and its tag if it has one. Reads only the smaller
+ * of the two sets, because either may be as large as the registry. */
+static void list_select(struct dns_peers *peers, struct dns_list *list, const struct dns_name *name)
+{
+    struct archetype_set service = archetype_set_of(peers->view, name->canonical);
+
+    if (name->second.len == 0) {
+        list_fill(peers, list, &service);
+    } else {
+        struct archetype_set tag = archetype_set_of(peers->view, name->second);
+        bool is_tag_smaller = tag.peer_count < service.peer_count;
+
+        list_fill(peers, list, is_tag_smaller ? &tag : &service);
+        list_intersect(peers->view, list, is_tag_smaller ? &service : &tag);
+        mem_free(tag.all);
+    }
+    mem_free(service.all);
 }
 
 static unsigned peer_score(const struct view_peer *peer)
@@ -185,13 +252,8 @@ static const struct dns_pick *list_grade(const struct dns_peers *peers, struct d
     const struct dns_pick *best = NULL;
     bool is_best_usable = false;
 
-    /* Prefetch the peers: they are scattered in memory, and waiting for each of them would take
-     * most of the time. */
     for (size_t i = 0; i < list->count; i++) {
-        if (i + DNS_PREFETCH < list->count)
-            __builtin_prefetch(list->all[i + DNS_PREFETCH].peer);
-        if (i + DNS_PREFETCH / 2 < list->count)
-            __builtin_prefetch(list->all[i + DNS_PREFETCH / 2].peer->record->bytes);
+        list_prefetch(list, i);
         struct dns_pick *pick = &list->all[i];
         enum choice_grade grade = choice_grade_of_server(peers->view, pick->peer);
 
@@ -275,9 +337,7 @@ static struct dns_list *find_archetype(struct dns_peers *peers, const struct dns
     list->is_unsettled = false;
     list->key_len = key.len;
     memcpy(list->key, key.data, key.len);
-    list_fill(peers, list, name->second.len > 0 ? name->second : name->canonical);
-    if (name->second.len > 0 && list->count > 0)
-        list_intersect(peers, list, name->canonical);
+    list_select(peers, list, name);
     list_finish(peers, list, name);
     list->expires_ms = now_ms + (list->is_unsettled ? DNS_UNSETTLED_LIST_MS : DNS_LIST_MS);
     /* Shrink the list, or every cached one could keep the size of the largest archetype. */

@@ -730,3 +730,42 @@ Test(dns_answer, srv_weights_are_scaled_again_after_a_change)
     weighted(1000);
     TOLD("_web._tcp.aurora", SRV, "0 65000 80 a.peer.aurora.");
 }
+
+/* The other peers of the tag have no record during the lookups, so reading one would crash. */
+Test(dns_answer, tagged_lookup_reads_only_the_smaller_set)
+{
+    static const char *const names[] = {"prod.web.aurora",   "web.prod.aurora",
+                                        "_web._prod.aurora", "_prod._web.aurora",
+                                        "PROD.Web.aurora",   "prod.web.nearest.aurora"};
+    static const ldns_rr_type types[] = {LDNS_RR_TYPE_A, LDNS_RR_TYPE_SRV, LDNS_RR_TYPE_TXT,
+                                         LDNS_RR_TYPE_AAAA};
+    enum { OTHERS = 20 };
+    struct view_peer *others[OTHERS];
+    struct blob *records[OTHERS];
+
+    /* The first spelling of the tag is smaller than the service. */
+    registered("a", "\"web\",\"prod\"", "192.0.2.1", 80);
+    registered("b", "\"Web\",\"WEB\",\"Prod\",\"PROD\"", "192.0.2.2", 80);
+    registered("c", "\"PROD\",\"web\"", "192.0.2.3", 80);
+    registered("d", "\"web\"", "192.0.2.4", 80);
+    for (int i = 0; i < OTHERS; i++) {
+        char id[16];
+
+        snprintf(id, sizeof id, "o%d", i);
+        registered(id, "\"db\",\"Prod\"", "192.0.2.9", 80);
+        others[i] = view_peer_find(&stage->api.view, span_of_text(id));
+        records[i] = others[i]->record;
+    }
+    for (size_t i = 0; i < OTHERS; i++)
+        others[i]->record = NULL;
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        for (size_t j = 0; j < sizeof types / sizeof types[0]; j++) {
+            ldns_pkt *answer = asked(names[i], types[j], false, 0);
+
+            cr_assert_eq(ldns_pkt_ancount(answer), types[j] == LDNS_RR_TYPE_AAAA ? 0 : 3,
+                         "%s, type %d", names[i], (int)types[j]);
+            ldns_pkt_free(answer);
+        }
+    for (size_t i = 0; i < OTHERS; i++)
+        others[i]->record = records[i];
+}
