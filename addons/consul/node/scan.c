@@ -164,9 +164,7 @@ static void scan_put(struct scan *scan, const struct api *api, const struct view
 
     statement_record_of(peer->record, &instance.record);
     bool is_first = span_equal(instance.record.peer.archetypes[0], instance.service);
-    /* LIST_NODE is keyed by ID, so it can have a peer only once in either mode. */
-    if ((!is_first && (api->options.is_consul_strict || list == LIST_NODE)) ||
-        !target_write(instance.target, &instance.record.peer, "%"))
+    if (!target_write(instance.target, &instance.record.peer, "%"))
         return;
     enum choice_grade grade = scan_grade_of(view, peer);
     instance.host = hosts_of_peer(api, &instance.record);
@@ -271,16 +269,20 @@ static void scan_end_section(struct scan *scan, const struct view *view)
     list_cache_fill(scan->cache, view, &section);
 }
 
+/* In strict mode, a peer is listed only under its first archetype. LIST_NODE is keyed by ID, so it
+ * can have a peer only once in either mode. */
 static bool scan_write_section(struct scan *scan, const struct api *api, uint64_t until_us)
 {
     const struct view_archetype *service = view_archetype_find(&api->view, scan_service(scan));
-    const struct peer_order *peers = service != NULL ? &service->peers : NULL;
+    const struct peer_order *peers = service != NULL ? &service->peers : NULL, *listed = peers;
 
+    if (service != NULL && (api->options.is_consul_strict || scan->wanted->list == LIST_NODE))
+        listed = view_instances_of(service);
     if (!scan->is_graded && !api->options.is_consul_strict &&
         !scan_pass(scan, api, peers, scan_grade, until_us))
         return false;
     scan->is_graded = true;
-    if (!scan_pass(scan, api, peers, scan_put, until_us))
+    if (!scan_pass(scan, api, listed, scan_put, until_us))
         return false;
     if (scan->section.has_disabled && !scan->section.has_enabled)
         writer_text(&scan->json, span_of_text(TAG_DISABLED));

@@ -47,6 +47,23 @@ void peer_order_free(struct peer_order *order)
     *order = (struct peer_order){.cells = order->cells};
 }
 
+struct peer_order peer_order_copy(const struct peer_order *order)
+{
+    struct peer_order copy = *order;
+
+    if (order->block_capacity == 0)
+        return copy;
+    copy.blocks = mem_alloc(order->block_capacity * sizeof copy.blocks[0]);
+    for (size_t i = 0; i < order->block_count; i++) {
+        const struct peer_order_block *block = order->blocks[i].block;
+        size_t bytes = sizeof *block + block->capacity * sizeof block->peers[0];
+
+        copy.blocks[i].prefix = order->blocks[i].prefix;
+        copy.blocks[i].block = memcpy(mem_alloc(bytes), block, bytes);
+    }
+    return copy;
+}
+
 /* Returns the number of sorted peers in the block whose id is not greater than `peer_id`. */
 static size_t block_rank(const struct peer_order *order, const struct peer_order_block *block,
                          struct span peer_id)

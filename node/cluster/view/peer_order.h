@@ -42,6 +42,8 @@ struct peer_order_place {
 /* Frees the blocks, and leaves an empty set. To create an empty set, zero the struct and set
  * `cells`. */
 void peer_order_free(struct peer_order *);
+/* Returns an independent set of the same peers. */
+struct peer_order peer_order_copy(const struct peer_order *);
 /* Adds a peer, whose id must not be in the set yet. This is only checked, by an assertion, when the
  * set is sorted. */
 void peer_order_add(struct peer_order *, uint32_t reference);

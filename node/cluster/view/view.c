@@ -142,7 +142,7 @@ struct counted_as {
     struct view_home *home;
     struct peer_classes classes;
     unsigned category;
-    bool is_derived;
+    bool is_derived, is_tag;
 };
 
 static void archetype_leave(struct view *view, struct span name, uint32_t reference,
@@ -153,6 +153,8 @@ static void archetype_leave(struct view *view, struct span name, uint32_t refere
     assert(archetype != NULL);
     view_digest_subtract(archetype->digest, digest);
     peer_order_remove(&archetype->peers, reference);
+    if (!as.is_tag && archetype->instances != NULL)
+        peer_order_remove(archetype->instances, reference);
     service_health_count(view, archetype, as.home, as.classes, -1);
     archetype->categories[as.is_derived][as.category]--;
     archetype_changed(view, archetype);
@@ -162,6 +164,9 @@ static void archetype_leave(struct view *view, struct span name, uint32_t refere
     table_remove(&view->by_archetype, archetype->hash, archetype);
     LIST_REMOVE(archetype, same_part);
     peer_order_free(&archetype->peers);
+    if (archetype->instances != NULL)
+        peer_order_free(archetype->instances);
+    mem_free(archetype->instances);
     mem_free(archetype);
 }
 
@@ -171,6 +176,12 @@ static void archetype_join(struct view *view, struct span name, uint32_t referen
     struct view_archetype *archetype = archetype_open(view, name);
 
     view_digest_add(archetype->digest, digest);
+    if (as.is_tag && archetype->instances == NULL) {
+        archetype->instances = mem_alloc(sizeof *archetype->instances);
+        *archetype->instances = peer_order_copy(&archetype->peers);
+    }
+    if (!as.is_tag && archetype->instances != NULL)
+        order_add(view, archetype->instances, reference);
     order_add(view, &archetype->peers, reference);
     service_health_count(view, archetype, as.home, as.classes, 1);
     archetype->categories[as.is_derived][as.category]++;
@@ -247,12 +258,14 @@ static void archetypes_change(struct view *view, const struct record *record, ui
 {
     const struct peer_description *peer = &record->peer;
     struct view_home *home = view_home_of(view, cells_at(&view->cells, reference));
-    struct counted_as as = {home, service_health_classes_of(record),
-                            view->category_of != NULL ? view->category_of(record) : 0, false};
+    struct counted_as as = {.home = home,
+                            .classes = service_health_classes_of(record),
+                            .category = view->category_of != NULL ? view->category_of(record) : 0};
     size_t own_count = own_archetypes_count(record);
 
     for (size_t i = 0; i < peer->archetype_count; i++) {
         as.is_derived = i >= own_count;
+        as.is_tag = i > 0;
         if (!archetype_is_repeated(peer, i))
             change(view, peer->archetypes[i], reference, as, digest);
     }

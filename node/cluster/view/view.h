@@ -63,7 +63,16 @@ struct view_archetype {
     uint32_t categories[2][VIEW_CATEGORIES];
     TAILQ_ENTRY(view_archetype) same_status; /* in view.services.by_status */
     LIST_ENTRY(view_archetype) same_part;    /* in view.by_part */
+    /* The peers whose first archetype this is. NULL until some peer has it as a tag (a later
+     * archetype), so that ordinary services and tags store each peer only once. */
+    struct peer_order *instances;
 };
+
+/* Returns the peers whose first archetype this is. */
+static inline const struct peer_order *view_instances_of(const struct view_archetype *archetype)
+{
+    return archetype->instances != NULL ? archetype->instances : &archetype->peers;
+}
 
 struct fragment;
 struct remembered_peer;
