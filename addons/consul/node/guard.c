@@ -60,6 +60,13 @@ int64_t guard_priority(const struct guard_router *router)
     return router->priority == 1 ? -1 : router->priority - (router->priority > INT64_MIN);
 }
 
+int64_t guard_priority_above(const struct guard_router *upper, const struct guard_router *lower)
+{
+    if (lower->is_estimate || lower->priority >= guard_priority(upper))
+        return guard_priority(upper);
+    return lower->priority == -1 ? 1 : lower->priority + 1;
+}
+
 size_t guard_plan(const struct labels *labels, struct guard_router **out)
 {
     struct guard_router *all = *out = mem_alloc(labels->count * sizeof *all);

@@ -21,3 +21,6 @@ struct guard_router {
 /* Lists the routers, and returns their number. Free *out with mem_free. */
 size_t guard_plan(const struct labels *, struct guard_router **out);
 int64_t guard_priority(const struct guard_router *);
+/* Returns the priority of a guard that the container of `lower` carries. It is as low as possible,
+ * because Traefik reads one service at a time, and may still have an older version of `upper`. */
+int64_t guard_priority_above(const struct guard_router *upper, const struct guard_router *lower);

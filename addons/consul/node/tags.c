@@ -207,10 +207,10 @@ static void tags_add_guard_service(struct buffer *tags, const struct labels *lab
 /* The guard keeps the router's TLS options, because Traefik uses the default ones for a host name
  * whose routers disagree. The digest gives different definitions different names. */
 static void tags_add_guard(const struct tag_writer *writer, const struct labels *labels,
-                           const struct guard_router *router)
+                           const struct guard_router *router, int64_t priority)
 {
     char suffix[sizeof "-guard" + SUFFIX_BYTES], middleware[sizeof "aurora-deny" + SUFFIX_BYTES];
-    uint64_t digest = labels_digest(labels);
+    uint64_t digest = labels_digest(labels) + (uint64_t)priority;
     bool is_http = router->label->is_http;
     struct buffer key, *tags = writer->tags;
 
@@ -222,7 +222,7 @@ static void tags_add_guard(const struct tag_writer *writer, const struct labels 
     buffer_init(&key, SIZE_MAX / 2);
     buffer_add_span(&key, router->label->name);
     buffer_add_text(&key, suffix);
-    tags_add_priority(tags, buffer_span(&key), guard_priority(router));
+    tags_add_priority(tags, buffer_span(&key), priority);
     tags_add_guard_service(tags, writer->definition, buffer_span(&key), is_http, middleware);
     tag_add(tags, buffer_span(&key), ".middlewares=", span_of_text(middleware));
     tag_add(tags, span_of_text(is_http ? "traefik.http.middlewares." : "traefik.tcp.middlewares."),
@@ -255,7 +255,7 @@ static void tags_guard_against(const struct tag_writer *writer, const struct lab
         if (!one->has_rule || (is_own && !one->has_guard) || !overlap_is_below(lower, one))
             continue;
         if (!is_own)
-            tags_add_guard(writer, labels, one);
+            tags_add_guard(writer, labels, one, guard_priority_above(one, lower));
         if (overlap_ties(lower, one)) {
             buffer_add_text(excluded, " && !(");
             buffer_add_span(excluded, one->rule);
@@ -299,7 +299,7 @@ static void tags_add_router(const struct tag_writer *writer, const struct guard_
                 tags_add_label(writer, own, one);
     }
     if (router->has_guard)
-        tags_add_guard(writer, own, router);
+        tags_add_guard(writer, own, router, guard_priority(router));
     buffer_free(&rule);
 }
 

@@ -140,3 +140,12 @@ def test_using_a_service_makes_a_neighbour_but_clashing_with_it_does_not(guided:
     container(guided, "other", "other", 2, routers(admin={"rule": ADMIN, "service": "shop"}))
     report(guided, "other", maintenance=True)
     assert predict(guided)[PRIVATE] == {FORBIDDEN}
+
+
+def test_carried_guard_stays_below_the_router_that_is_being_replaced(guided: Node) -> None:
+    """Traefik reads one service at a time, so it can see a new guard beside the old router."""
+    compose(guided, "p-web", 1, routers(web={"rule": "Host(`a`)"}))
+    compose(guided, "p-login", 2, routers(admin={"rule": f"{ADMIN} || Host(`longer`)"}))
+    found = labels_of(guided, "p-web")["p-web"]
+    (priority,) = (value for key, value in found.items() if key.endswith(".priority"))
+    assert len("Host(`a`)") < int(priority) < len(ADMIN)
