@@ -247,10 +247,11 @@ static void member_update(struct view *view, const struct gossip_event *event)
     struct view_member *member = member_open(view, event->member.tag);
     struct alive before = member->alive;
 
-    /* The choice of peers depends on whether their home node is restarting (choice.c), and lists of
-     * nodes on whether it is dead. */
+    /* The choice of peers depends on whether their home node is restarting or on another machine
+     * (choice.c), and lists of nodes on whether it is dead. */
     if (member->epoch != 0 &&
         (member->epoch != event->member.epoch ||
+         !addr_is_same_host(&member->addr, &event->member.addr) ||
          (member->state == MEMBER_DEAD) != (event->member.state == MEMBER_DEAD) ||
          (member->state == MEMBER_LEFT) != (event->member.state == MEMBER_LEFT)))
         view_invalidate(view);

@@ -330,6 +330,7 @@ struct watch_before watch_capture(const struct watchers *watch, const struct vie
         return before;
     const struct view_peer *peer = event_peer(view, event);
     before.peer = peer == NULL ? NULL : watch_facts_new(peer->record);
+    before.was_orphaned = peer != NULL && view_peer_is_orphaned(view, peer);
     return before;
 }
 
@@ -340,7 +341,7 @@ static void change_add(struct watchers *watch, struct watch_change change)
 }
 
 static void change_note_peer(struct api *api, const struct gossip_event *event,
-                             struct watch_facts *before)
+                             struct watch_facts *before, bool was_orphaned)
 {
     struct view_peer *peer = event_peer(&api->view, event);
     struct watch_change change = {.before = before};
@@ -348,6 +349,9 @@ static void change_note_peer(struct api *api, const struct gossip_event *event,
     if (peer == NULL && before == NULL)
         return;
     if (peer != NULL && before != NULL && watch_is_restamped(before->record, peer->record)) {
+        api->watch->restamped_generation = api->view.generation;
+        if (was_orphaned != view_peer_is_orphaned(&api->view, peer))
+            api->watch->unrecorded_generation = api->view.generation;
         watch_facts_free(before);
         return;
     }
@@ -366,10 +370,21 @@ static void change_note_peer(struct api *api, const struct gossip_event *event,
     change_add(api->watch, change);
 }
 
+bool watch_has_changes_since(const struct api *api, uint64_t generation)
+{
+    return api->watch->unrecorded_generation <= generation &&
+           (api->view.generation == api->watch->generation || api->view.generation == generation);
+}
+
 void watch_record(struct api *api, const struct gossip_event *event, struct watch_before before)
 {
     struct watchers *watch = api->watch;
+    uint64_t other_generation =
+        event_is_about_peer(event) ? before.generation : api->view.generation;
 
+    if (other_generation != watch->generation)
+        watch->unrecorded_generation = other_generation;
+    watch->generation = api->view.generation;
     forget_changes(watch, api->http.now_ms);
     if (!watch_ring_runs(&watch->ring)) {
         watch_facts_free(before.peer);
@@ -383,7 +398,7 @@ void watch_record(struct api *api, const struct gossip_event *event, struct watc
     watch->has_news |=
         watch->serving_due_ms != UINT64_MAX && before.generation != api->view.generation;
     if (event_is_about_peer(event))
-        change_note_peer(api, event, before.peer);
+        change_note_peer(api, event, before.peer, before.was_orphaned);
     if (event->kind != GOSSIP_EVENT_HOME)
         return;
     const struct view_home *home = event_home(&api->view, event);

@@ -41,6 +41,9 @@ struct watchers {
      * ones is due, or UINT64_MAX. */
     size_t serving_count;
     uint64_t serving_due_ms;
+    /* Generations of the view: after the last event, after the last change that the ring buffer
+     * lacks, and after a record was last replaced by one with the same content. */
+    uint64_t generation, unrecorded_generation, restamped_generation;
     struct buffer scratch; /* buffer for the event that is being written */
     /* Cached keep-alive event. It contains the id of change number keep_alive_of, so the next
      * change makes it outdated. */
@@ -61,7 +64,7 @@ struct shared_text *watch_completeness_text(struct api *, bool is_complete);
 struct watch_before {
     struct watch_facts *peer; /* facts from the peer's old record, or NULL if the peer is new */
     uint64_t generation;
-    bool home_was_gone;
+    bool home_was_gone, was_orphaned;
     bool was_synced; /* the view had the whole registry */
 };
 struct watch_before watch_capture(const struct watchers *, const struct view *,
@@ -69,6 +72,9 @@ struct watch_before watch_capture(const struct watchers *, const struct view *,
 /* Records the change that an event has made to the view, and frees the result of watch_capture.
  * Call this after view_apply. */
 void watch_record(struct api *, const struct gossip_event *, struct watch_before);
+/* Returns true if, since this generation of the view, only single peers have changed, and each
+ * change has entered the ring buffer. */
+bool watch_has_changes_since(const struct api *, uint64_t generation);
 /* Disconnects watchers that have fallen too far behind, sends keep-alives, and frees the ring
  * buffer if there has been no watcher for a while. Call this regularly. */
 void watch_on_time(struct api *);

@@ -11,7 +11,7 @@
 #include "node/cluster/view/selection.h"
 #include "node/http/http_conn.h"
 #include "node/registry/api/api_answer.h"
-#include "node/registry/lists/serving.h"
+#include "node/registry/lists/serving_events.h"
 #include "node/registry/lists/watch_size.h"
 
 static_assert(offsetof(struct watcher, stream) == 0, "watcher_of");
@@ -96,7 +96,7 @@ struct watcher *watcher_new(struct api *api, const struct caller *caller,
     watcher->api = api;
     watcher->filter = filter;
     if (filter != NULL && filter->query.is_serving)
-        watcher->serving = serving_watch_new(api, &filter->query);
+        watcher->serving = serving_watch_new(api, filter);
     if (caller_is_public(caller))
         watcher->size = mem_alloc(sizeof *watcher->size);
     watcher->spoke_ms = api->http.now_ms;
@@ -351,26 +351,19 @@ static enum offer find_change(const struct api *api, struct watcher *watcher)
     return OFFER_NOTHING;
 }
 
-static enum offer find_serving_change(struct api *api, struct watcher *watcher)
+static enum offer find_serving_changes(struct api *api, struct watcher *watcher, bool may_join)
 {
+    const char *line = "";
+
     if (serving_watch_flips(watcher->serving, watcher->is_complete)) {
         watcher->is_complete = !watcher->is_complete;
         watcher_say(watcher, "", watch_completeness_text(api, watcher->is_complete));
         return OFFER_TEXT;
     }
-    struct serving_change change = serving_watch_next(watcher->serving);
-    uint64_t number = api->watch->ring.next - 1;
-
-    if (change.kind == SERVING_DONE || change.kind == SERVING_LATER)
+    struct shared_text *text = serving_events_write(api, watcher->serving, may_join, &line);
+    if (text == NULL)
         return watcher_skip_changes(watcher) ? OFFER_NOTHING : OFFER_LATER;
-    if (change.kind == SERVING_DOWN)
-        watcher_say(watcher, first_lines[WATCH_OUT],
-                    watch_filtered_text(api, number, change.record));
-    else
-        watcher_say(watcher, first_lines[change.kind == SERVING_UP ? WATCH_UP : WATCH_UPDATE],
-                    watch_peer_text(api, number, change.peer));
-    blob_release(change.record);
-    api_count(api, watch_events);
+    watcher_say(watcher, line, text);
     return OFFER_TEXT;
 }
 
@@ -398,7 +391,7 @@ static enum offer offer_last(struct watcher *watcher)
     return OFFER_TEXT;
 }
 
-static enum offer watcher_look(struct api *api, struct watcher *watcher)
+static enum offer watcher_look(struct api *api, struct watcher *watcher, bool may_join)
 {
     enum offer found;
 
@@ -416,8 +409,8 @@ static enum offer watcher_look(struct api *api, struct watcher *watcher)
         return watcher_make_page(api, watcher) ? OFFER_TEXT : OFFER_LATER;
     if (watcher->counted > 0)
         return watcher_say_resumed(api, watcher) ? OFFER_TEXT : OFFER_LATER;
-    found =
-        watcher->serving != NULL ? find_serving_change(api, watcher) : find_change(api, watcher);
+    found = watcher->serving != NULL ? find_serving_changes(api, watcher, may_join)
+                                     : find_change(api, watcher);
     if (found != OFFER_NOTHING)
         return found;
     if (api->http.now_ms - watcher->spoke_ms < WATCHER_KEEP_ALIVE_MS)
@@ -524,14 +517,16 @@ int watcher_output(struct http_stream *stream, struct iovec *iov, int max)
 {
     struct watcher *watcher = watcher_of(stream);
     struct api *api = watcher->api;
+    bool may_join = max > 2; /* a WebSocket takes one event, in two pieces */
 
     if (watcher_is_too_slow(watcher, &api->watch->ring))
         watcher_stop(stream, true);
-    enum offer offer = watcher_check_size(api, watcher) ? watcher_look(api, watcher) : OFFER_LATER;
+    enum offer offer =
+        watcher_check_size(api, watcher) ? watcher_look(api, watcher, may_join) : OFFER_LATER;
     watcher->is_idle = offer == OFFER_NOTHING;
     if (offer == OFFER_LATER)
         http_stream_wake(stream);
-    if (offer == OFFER_CHANGES && max > 2) /* a WebSocket takes one event, in two pieces */
+    if (offer == OFFER_CHANGES && may_join)
         watcher_take_joined(api, watcher);
     return offer == OFFER_NOTHING || offer == OFFER_LATER ? 0 : put_offer(api, watcher, iov, max);
 }
