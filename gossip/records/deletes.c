@@ -247,9 +247,14 @@ static void deletes_save_again(struct gossip *g)
     timer_set(&g->timers, &registry->floor_timer, TIMER_FLOOR, g->now.mono_ms + STEP_MS);
 }
 
-static uint64_t postponed_ms(const struct gossip *g, uint64_t until_ms, uint64_t by_ms)
+/* At most the full time may remain. A deletion with a seq from the wrong date hides later
+ * registrations, which the nodes that have forgotten it cannot know. */
+static uint64_t postponed_ms(const struct gossip *g, uint64_t until_ms, uint64_t by_ms,
+                             uint32_t ttl_s)
 {
-    uint64_t latest_ms = g->now.mono_ms + registry_keep_ms(g, PEER_TTL_MAX_S);
+    uint64_t latest_ms = g->now.mono_ms + registry_keep_ms(g, ttl_s);
+    if (until_ms >= latest_ms)
+        return until_ms;
     return until_ms + by_ms < latest_ms ? until_ms + by_ms : latest_ms;
 }
 
@@ -257,8 +262,11 @@ static void log_postpone(const struct gossip *g, const struct log *log, uint64_t
 {
     for (size_t i = 0; i < log->slot_count; i++) {
         struct entry *entry = slot_entry(log, i);
-        if (entry != NULL && entry->is_delete && entry->until_ms <= g->registry->restored_until_ms)
-            entry->until_ms = postponed_ms(g, entry->until_ms, by_ms);
+        if (entry == NULL || !entry->is_delete || entry->until_ms > g->registry->restored_until_ms)
+            continue;
+        uint32_t ttl_s =
+            log == &g->registry->kept ? saved_deletion_ttl_s(entry) : entry_order(entry).ttl_s;
+        entry->until_ms = postponed_ms(g, entry->until_ms, by_ms, ttl_s);
     }
 }
 
@@ -276,5 +284,6 @@ void deletes_follow_clock(struct gossip *g, int64_t step_ms)
     for (size_t i = 0; i < registry->log_count; i++)
         log_postpone(g, registry->logs[i], back_ms);
     log_postpone(g, &registry->kept, back_ms);
-    registry->restored_until_ms = postponed_ms(g, registry->restored_until_ms, back_ms);
+    registry->restored_until_ms =
+        postponed_ms(g, registry->restored_until_ms, back_ms, PEER_TTL_MAX_S);
 }

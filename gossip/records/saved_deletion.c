@@ -36,6 +36,12 @@ void saved_deletion_mark(const struct gossip *g, struct entry *kept, struct span
     memcpy(kept->blob->bytes, &source, sizeof source);
 }
 
+uint32_t saved_deletion_ttl_s(const struct entry *kept)
+{
+    uint32_t ttl_s = (uint32_t)kept_source(kept).ttl_s;
+    return ttl_s != 0 ? ttl_s : entry_order(kept).ttl_s;
+}
+
 bool saved_deletion_is_identical(const struct gossip *g, const struct entry *kept,
                                  struct span statement)
 {

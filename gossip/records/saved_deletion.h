@@ -16,6 +16,8 @@ struct gossip;
 /* Notes in a new kept deletion that it was restored from this statement, which has this TTL. */
 void saved_deletion_mark(const struct gossip *, struct entry *kept, struct span statement,
                          uint32_t ttl_s);
+/* Returns that TTL, or the kept deletion's own if it was not restored. */
+uint32_t saved_deletion_ttl_s(const struct entry *kept);
 /* Returns true if `kept` was restored from exactly this statement, including its signature. */
 bool saved_deletion_is_identical(const struct gossip *, const struct entry *kept,
                                  struct span statement);

@@ -126,3 +126,13 @@ Test(saved_deletions, those_saved_under_an_old_date_survive_the_next_restart)
     expect_at(29, 2);
     expect_at(32, 0);
 }
+
+Test(saved_deletions, clock_that_is_set_back_leaves_at_most_their_full_time)
+{
+    c = scene_of(NODES, 1);
+    run_jobs(0, 2);
+    restart(OTHER, 0);
+    run_until(2);
+    cluster_set_clock(c, OTHER, INT64_C(-600) * MINUTE_MS);
+    expect_at(35, 0);
+}
