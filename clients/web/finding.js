@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* finding.js - finds, awaits and watches other peers */
-import { AuroraError, faultOf, invalid, isNodeFault } from './error.js';
+import { AuroraError, faultOf, invalid } from './error.js';
 import { Emitter } from './events.js';
 import { hexOf } from './identity.js';
 import { Nodes, RETRY_MAX_MS } from './nodes.js';
@@ -96,8 +96,6 @@ class Pool {
   idleMs = 0;
   #trustEndsAt = Infinity;
   #polled = null;
-  #nextBest = null; /* see chooseExcept() */
-  #request;
   #isCold = false;
   #error = null;
   #waiting = [];
@@ -105,8 +103,7 @@ class Pool {
   constructor(nodes, filter, signals, trusted = null) {
     this.trusted = trusted;
     const watch = this.watch = new PeerWatch(nodes, filter, {}, signals);
-    this.#request = (more) => bestListOf(nodes, { ...filter, ...more });
-    const poll = () => this.#request().then((list) => {
+    const poll = () => bestListOf(nodes, filter).then((list) => {
       this.#polled = list.complete === false ? null : chooserOf(list.peers, list.serving);
     }, () => {});
     const tend = async () => {
@@ -150,34 +147,12 @@ class Pool {
     if (isComplete && !this.#isCold) {
       this.choose = this.trusted = fresh;
       this.#trustEndsAt = Infinity;
-      this.#nextBest = null;
     } else {
       const old = this.trusted ?? fresh;
       const endsAt = this.#trustEndsAt = Math.min(this.#trustEndsAt, Date.now() + RETRY_MAX_MS);
       this.choose = (exclude) => (Date.now() < endsAt ? old(exclude) : null) ?? fresh(exclude);
     }
     for (const wake of this.#waiting.splice(0)) wake();
-  }
-
-  /* The list has only the peers of the best grade. If all are excluded, a node must supply the next
-   * best. A cached choice must survive an outage, so the last such response stands in while the
-   * nodes fail, or lack a complete list. */
-  chooseExcept(exclude) {
-    return this.choose(exclude) ?? (this.choose() && this.#chooseNextBest(exclude));
-  }
-
-  async #chooseNextBest(exclude) {
-    const last = this.#nextBest;
-    /* Once the watch has lost its node, do not spend a whole timeout on every call. */
-    const waitMs = this.watch.state === 'live' ? Infinity : POLL_MS;
-    const outcome = this.#request({ exclude }).then((list) => ({ list }), (error) => ({ error }));
-    const { list, error } = await within(waitMs, outcome, setDeadline) ?? {};
-    if (error && !isNodeFault(error)) throw error;
-    if (!list) return last?.(exclude) ?? null;
-    const fresh = chooserOf(list.peers, list.serving);
-    if (last && list.complete === false) return fresh() ?? last(exclude);
-    this.#nextBest = fresh;
-    return fresh();
   }
 
   /* Waits until isEnough() returns something true, and returns that. Throws if the watch ends. */
@@ -194,7 +169,7 @@ class Pool {
 /** The part of a client that finds other peers. Works without registering a peer. */
 export class Finder extends Emitter {
   #nodes; /* private, so that logging the client does not reveal the access token */
-  #cached = new Map(); /* for choose(): a Pool for each query, apart from `exclude` */
+  #cached = new Map(); /* for choose(): a Pool for each query */
   /** Aborted when the client is closed. @internal */
   closing = new AbortController();
 
@@ -259,24 +234,47 @@ export class Finder extends Emitter {
   }
 
   async choose(wanted = null, { cached = false } = {}) {
-    const given = filterOf(wanted), exclude = [...strings('exclude', given.exclude)];
+    const given = filterOf(wanted);
+    const exclude = [...new Set(strings('exclude', given.exclude))].sort();
     const filter = { ...given, exclude: [], serving: true }, key = queryOf(filter);
     if (!cached || this.closing.signal.aborted) {
       const list = await bestListOf(this.nodes, { ...filter, exclude });
       return chooserOf(list.peers, list.serving)();
     }
+    /* A list has only the peers of the best grade. If all are excluded, the next best come from a
+     * second watch, to which the node applies the exclusions. */
+    const second = exclude.length ? this.#useCached(queryOf({ ...filter, exclude })) : null;
+    /* On a filter's first call, a node has just responded, so it gets the whole deadline. */
+    const fallback = this.#cached.has(key) ? () => null : null;
+    const first = this.#useCached(key) ?? await this.#startCached(filter);
+    const peer = first(exclude);
+    if (peer || !first()) return peer;
+    return (second ?? await this.#startCached({ ...filter, exclude }, fallback))();
+  }
+
+  /* Returns the list of a running watch, if there is one, and resets its idle time. */
+  #useCached(key) {
+    const pool = this.#cached.get(key);
+    if (!pool || pool.watch.state === 'closed') return null;
+    pool.idleMs = 0;
+    return pool.choose;
+  }
+
+  /* Starts a watch if necessary, and waits for its list. With an earlier list or `fallback`, waits
+   * only briefly, and then uses that until a node responds. */
+  async #startCached(filter, fallback = null) {
+    const key = queryOf(filter);
     let pool = this.#cached.get(key);
     if (!pool || pool.watch.state === 'closed') {
       const trusted = pool?.choose ?? pool?.trusted;
       this.#cached.set(key, pool = new Pool(this.nodes, filter, [this.closing.signal], trusted));
     }
-    pool.idleMs = 0;
-    if (pool.choose) return pool.chooseExcept(exclude);
+    const standIn = pool.trusted ?? fallback;
     const first = pool.until(() => pool.choose);
-    const waitMs = pool.trusted ? Math.min(POLL_MS, this.deadlineMs) : this.deadlineMs;
+    const waitMs = standIn ? Math.min(POLL_MS, this.deadlineMs) : this.deadlineMs;
     await within(waitMs, first, setDeadline);
     if (pool.watch.state === 'closed') await first;
-    if (pool.choose ??= pool.trusted) return pool.chooseExcept(exclude);
+    if (pool.choose ??= standIn) return pool.choose;
     throw new AuroraError('timeout', 'choose: no node has responded');
   }
 

@@ -25,6 +25,7 @@ from .nodes import Headers, Message, Nodes, Params
 from .peer import PeerInfo
 from .watch import SERVING, SILENCE_S, PeerEvent, Watch
 
+Key = tuple[tuple[str, str], ...]
 WITH_HEALTH = ("with_health", "true")
 NO_RESPONSE = "choose: no node has responded"
 LIMIT_MAX = ("limit", "100000")  # the default of 10,000 could leave out all healthy peers
@@ -48,7 +49,7 @@ class Finder(Hearer):
     _nodes: Nodes
     _life: Life
     _watches: weakref.WeakSet[Watch]
-    _cached: dict[tuple[tuple[str, str], ...], Pool]  # by filter
+    _cached: dict[Key, Pool]  # by filter
     _tellers: weakref.WeakSet[threading.Thread]
 
     async def _tell(self, event: str, told: list[Any]) -> None:
@@ -115,32 +116,56 @@ class Finder(Hearer):
         """Returns the result, or else a function that gets it in the client's event loop."""
         key = (*arguments.filters(archetype, metadata, self.peer_id, min_reputation, health),)
         excluded = frozenset(map(_id_text, arguments.as_list(exclude)) if exclude else ())
-        if cached and (pool := self._cached.get(key)) and pool.choose and not pool.watch.is_over:
-            pool.idle_s = 0
-            if (peer := pool.choose(excluded)) or not excluded:
+        # A list has only the peers of the best grade. If all are excluded, the next best come from
+        # a second watch, to which the node applies the exclusions.
+        second_key = (*key, *(("exclude", one) for one in sorted(excluded))) if excluded else key
+        if cached and (first := self._use_cached(key)):
+            second = self._use_cached(second_key) if excluded else None  # also keeps it open
+            if (peer := first(excluded)) or not first():
                 return peer
+            if second:
+                return second()
 
         async def fetch() -> PeerInfo | None:
             if not cached:
-                answer = await _best_list(self._nodes, _excluding(key, excluded))
+                answer = await _best_list(self._nodes, second_key)
                 return _chooser(await self._announced(answer), "serving" in answer)()
-            pool = self._cached.get(key)
-            if pool is None or pool.watch.is_over:
-                watch = self._watch_of([*key, SERVING])
-                watch._shared, watch._release = self._life.keeper.spare()
-                trusted = None if pool is None else pool.choose or pool.trusted
-                pool = self._cached[key] = Pool(watch, key, trusted)
-            pool.idle_s = 0
-            seconds = min(POLL_S, self._nodes.timeout) if pool.trusted else self._nodes.timeout
-            try:
-                await within(seconds, pool.first(or_none=True), lambda: NO_RESPONSE)
-            except AuroraTimeout:
-                pool.choose = pool.choose or pool.trusted
-                if pool.choose is None:
-                    raise
-            return await pool.choose_except(excluded)
+            # On a filter's first call, a node has just responded, so it gets the whole timeout.
+            fallback = _chooser([], True) if key in self._cached else None
+            choose = await self._start_cached(key)
+            if (found := choose(excluded)) or not choose():
+                return found
+            return (await self._start_cached(second_key, fallback))()
 
         return fetch
+
+    def _use_cached(self, key: Key) -> Chooser | None:
+        """Returns the list of a running watch, if there is one, and resets its idle time."""
+        pool = self._cached.get(key)
+        if pool is None or pool.watch.is_over:
+            return None
+        pool.idle_s = 0
+        return pool.choose
+
+    async def _start_cached(self, key: Key, fallback: Chooser | None = None) -> Chooser:
+        """Starts a watch if necessary, and waits for its list. With an earlier list or `fallback`,
+        waits only briefly, and then uses that until a node responds."""
+        pool = self._cached.get(key)
+        if pool is None or pool.watch.is_over:
+            watch = self._watch_of([*key, SERVING])
+            watch._shared, watch._release = self._life.keeper.spare()
+            trusted = None if pool is None else pool.choose or pool.trusted
+            pool = self._cached[key] = Pool(watch, key, trusted)
+        pool.idle_s = 0
+        fallback = pool.trusted or fallback
+        seconds = min(POLL_S, self._nodes.timeout) if fallback else self._nodes.timeout
+        try:
+            await within(seconds, pool.first(or_none=True), lambda: NO_RESPONSE)
+        except AuroraTimeout:
+            pool.choose = pool.choose or fallback
+            if pool.choose is None:
+                raise
+        return cast(Chooser, pool.choose)
 
     @like(_choose)
     def choose(self, *given: Any, **more: Any) -> PeerInfo | None:
@@ -148,7 +173,7 @@ class Finder(Hearer):
         Prefers a node whose list is complete. With `cached`, the first call starts a watch for this
         filter, and later calls use its last list, even while no node is reachable. Filters as in
         discover(); `exclude` also leaves out up to 63 peer ids. If those cover the whole cached
-        list, requests the next best peers from a node. Raises AuroraError."""
+        list, a second watch supplies the next best peers. Raises AuroraError."""
         found = self._choose(*given, **more)
         return self._loop.run(found) if callable(found) else found
 
@@ -264,10 +289,6 @@ def _id_text(peer_id: object) -> str:
         peer_id if isinstance(peer_id, str) else str(peer_id))  # str() would give an enum's name
 
 
-def _excluding(filters: Params, excluded: frozenset[str]) -> Params:
-    return [*filters, *(("exclude", one) for one in sorted(excluded))]
-
-
 async def _list(nodes: Nodes, params: Params, url: str | None = None) -> Message:
     query = [*params, WITH_HEALTH]
     return await nodes.ask("GET", "/discover", params=query, read=_with_peers, only=url)
@@ -324,7 +345,6 @@ class Pool(Changing):
         self.trusted, self.idle_s, self._filters = trusted, idle_s, filters
         self._trust_ends = math.inf
         self._polled: Chooser | None = None
-        self._next_best: Chooser | None = None  # see choose_except()
         self._is_cold = False
         self._error: AuroraError = AuroraStopped("stopped")
         self._tasks = asyncio.ensure_future(self._follow()), asyncio.ensure_future(self._tend())
@@ -373,34 +393,11 @@ class Pool(Changing):
         self._is_cold = self._is_cold and not ((is_complete or self._polled) and fresh())
         if (is_complete or self._polled) and not self._is_cold:
             self.choose = self.trusted = fresh
-            self._trust_ends, self._next_best = math.inf, None
+            self._trust_ends = math.inf
             return
         old = self.trusted or fresh
         ends = self._trust_ends = min(self._trust_ends, time.monotonic() + RETRY_CAP_S)
         self.choose = lambda *ids: (old(*ids) if time.monotonic() < ends else None) or fresh(*ids)
-
-    async def choose_except(self, excluded: frozenset[str]) -> PeerInfo | None:
-        """The list has only the peers of the best grade. If all are excluded, a node must supply
-        the next best. A cached choice must survive an outage, so the last such response stands in
-        while the nodes fail, or lack a complete list."""
-        assert self.choose is not None
-        if (peer := self.choose(excluded)) or not self.choose():
-            return peer
-        last = self._next_best
-        try:
-            request = _best_list(self.watch._nodes, _excluding(self._filters, excluded))
-            # Once the watch has lost its node, do not spend a whole timeout on every call.
-            seconds = POLL_S if self.watch._stream is None else None
-            answer = await within(seconds, request, lambda: NO_RESPONSE)
-        except AuroraError as error:
-            if not error.may_succeed_elsewhere:
-                raise
-            return last(excluded) if last else None
-        fresh = _chooser(answer["peers"], "serving" in answer)
-        if last and answer.get("complete") is False:
-            return fresh() or last(excluded)
-        self._next_best = fresh
-        return fresh()
 
     async def first(self, or_none: bool = False) -> PeerInfo | None:
         await self.until(lambda: self.watch.is_over or self.choose and (or_none or self.choose()))

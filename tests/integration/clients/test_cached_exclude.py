@@ -41,7 +41,9 @@ def test_choices_equal_the_list_of_the_node(graded: Node, make: Make) -> None:
     for exclude in [*subsets, *GOOD, None, "", ["", "a", "a"], " a", "a,A", "unknown"]:
         listed = set(graded.peers(archetype="db", serving="true", exclude=exclude))
         assert set(choices(client, exclude, 50 if len(listed) > 1 else 10)) == (listed or {None})
-    wait_until(lambda: graded.metric("aurora_http_watchers") == 1, 5, "all calls share one watch")
+    assert choices(client, [*reversed(GOOD), "a"], 1) == ["sick"]
+    wait_until(lambda: graded.metric("aurora_http_watchers") == 3, 5,
+               "only the two sets that cover the list have their own watches")  # fmt: skip
 
 
 def test_exclusions_work_without_the_node(graded: Node, make: Make) -> None:
@@ -53,17 +55,38 @@ def test_exclusions_work_without_the_node(graded: Node, make: Make) -> None:
     assert choices(client, [*GOOD, "sick"], 1) == [None]
 
 
-def test_frozen_node_does_not_hold_up_every_call(graded: Node, make: Make) -> None:
-    def is_quick() -> bool:
-        began = time.monotonic()
-        assert choices(client, GOOD, 1) == ["sick"]
-        return time.monotonic() - began < 2.5
+@pytest.mark.parametrize("change", ["spare deleted", "list updated"])
+def test_spare_is_current_when_the_node_fails(graded: Node, make: Make, change: str) -> None:
+    client = make([graded])
+    assert choices(client, GOOD, 3) == ["sick"] * 3
+    assert client.choose("marker", cached=True) is None
+    if change == "spare deleted":
+        assert graded.session.delete(graded.url("/v1/peers/sick"), timeout=5).ok
+    else:
+        assert graded.register("a", ["db"], metadata={"version": 2}).ok
+    assert graded.register("marker", ["marker"]).ok
+    wait_until(lambda: client.choose("marker", cached=True), 5, "the changes have been sent")
+    graded.kill()
+    spare = None if change == "spare deleted" else "sick"
+    wait_until(lambda: set(choices(client, GOOD, 10)) == {spare}, 2, "the choice is current")
 
-    client = make([graded], timeout=3)
-    assert choices(client, GOOD, 1) == ["sick"]
-    graded.freeze()
-    wait_until(is_quick, 30, "the watch has noticed")
-    graded.thaw()
+
+@pytest.mark.parametrize("before", ["me", None])
+def test_frozen_node_delays_at_most_one_call(node: Node, make: Make, before: str | None) -> None:
+    assert node.register("me", ["db"]).ok
+    client = make([node], timeout=5)
+    choices(client, before, 1)
+    node.freeze()
+    began = time.monotonic()
+    try:
+        for _ in range(10):
+            assert choices(client, "me", 1) == [None]
+            assert time.monotonic() - began < 4
+    finally:
+        node.thaw()
+    assert node.register("sick", ["db"]).ok
+    assert node.post("/v1/peers/sick/health", {"health": "unhealthy"}).ok
+    wait_until(lambda: choices(client, "me", 1) == ["sick"], 10, "the watch has recovered")
 
 
 def test_refusal_of_the_node_is_reported(graded: Node, make: Make) -> None:
