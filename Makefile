@@ -399,6 +399,7 @@ help:
 	@echo 'bench-visitors  measure a public site with up to 100,000 visitors during faults (as root)'
 	@echo 'bench-regions   measure nodes on delayed links, next to Serf and the simulator (as root)'
 	@echo 'bench-catalogue measure the CPU time that readers of the catalogue cost, next to Consul'
+	@echo 'bench-registry  measure the CPU time of each kind of read, with up to 100,000 peers'
 	@echo 'bench-quick     compare Aurora with Consul (about two minutes)'
 	@echo 'bench-page      measure and rewrite all tables of the performance page (ONLY=PART)'
 	@echo 'figures         write the latest measurements into the performance page'
