@@ -551,7 +551,7 @@ export class DiscoveryClient extends Emitter<ClientEvents> {
   discover(wanted?: Wanted<DiscoverFilter & DiscoverOptions>): Promise<Peer[]>;
   discover(wanted: Wanted<DiscoverFilter>, options: DiscoverOptions): Promise<Peer[]>;
   /** Returns one of the matching peers that should get traffic, at random by weight, or null. With
-   * `cached`, uses the last list of a watch, which runs from the first call until close().
+   * `cached`, uses the last list of a watch, which runs until it is idle, or until close().
    * `exclude` applies to that list; if no peer remains, a second watch supplies the next best. */
   choose(wanted?: Wanted<DiscoverFilter>, options?: { cached?: boolean }): Promise<Peer | null>;
   /** Waits until choose() would find a peer. Throws `timeout` after `timeout` milliseconds. */

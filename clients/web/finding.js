@@ -244,12 +244,13 @@ export class Finder extends Emitter {
     /* A list has only the peers of the best grade. If all are excluded, the next best come from a
      * second watch, to which the node applies the exclusions. */
     const second = exclude.length ? this.#useCached(queryOf({ ...filter, exclude })) : null;
-    /* On a filter's first call, a node has just responded, so it gets the whole deadline. */
+    /* Only a filter's first call may fail for want of a node. */
     const fallback = this.#cached.has(key) ? () => null : null;
     const first = this.#useCached(key) ?? await this.#startCached(filter);
     const peer = first(exclude);
     if (peer || !first()) return peer;
-    return (second ?? await this.#startCached({ ...filter, exclude }, fallback))();
+    const isConnected = this.#cached.get(key).watch.state === 'live';
+    return (second ?? await this.#startCached({ ...filter, exclude }, fallback, isConnected))();
   }
 
   /* Returns the list of a running watch, if there is one, and resets its idle time. */
@@ -260,9 +261,9 @@ export class Finder extends Emitter {
     return pool.choose;
   }
 
-  /* Starts a watch if necessary, and waits for its list. With an earlier list or `fallback`, waits
-   * only briefly, and then uses that until a node responds. */
-  async #startCached(filter, fallback = null) {
+  /* Starts a watch if necessary, and waits for its list. After the timeout, uses an earlier list
+   * or `fallback`. That wait is short, unless a node may merely be slow. */
+  async #startCached(filter, fallback = null, isConnected = false) {
     const key = queryOf(filter);
     let pool = this.#cached.get(key);
     if (!pool || pool.watch.state === 'closed') {
@@ -271,7 +272,8 @@ export class Finder extends Emitter {
     }
     const standIn = pool.trusted ?? fallback;
     const first = pool.until(() => pool.choose);
-    const waitMs = standIn ? Math.min(POLL_MS, this.deadlineMs) : this.deadlineMs;
+    const limitMs = isConnected && !pool.trusted ? this.nodes.options.timeoutMs : POLL_MS;
+    const waitMs = standIn ? Math.min(limitMs, this.deadlineMs) : this.deadlineMs;
     await within(waitMs, first, setDeadline);
     if (pool.watch.state === 'closed') await first;
     if (pool.choose ??= standIn) return pool.choose;

@@ -130,12 +130,13 @@ class Finder(Hearer):
             if not cached:
                 answer = await _best_list(self._nodes, second_key)
                 return _chooser(await self._announced(answer), "serving" in answer)()
-            # On a filter's first call, a node has just responded, so it gets the whole timeout.
+            # Only a filter's first call may fail for want of a node.
             fallback = _chooser([], True) if key in self._cached else None
             choose = await self._start_cached(key)
             if (found := choose(excluded)) or not choose():
                 return found
-            return (await self._start_cached(second_key, fallback))()
+            is_connected = key in self._cached and self._cached[key].watch._stream is not None
+            return (await self._start_cached(second_key, fallback, is_connected))()
 
         return fetch
 
@@ -147,9 +148,10 @@ class Finder(Hearer):
         pool.idle_s = 0
         return pool.choose
 
-    async def _start_cached(self, key: Key, fallback: Chooser | None = None) -> Chooser:
-        """Starts a watch if necessary, and waits for its list. With an earlier list or `fallback`,
-        waits only briefly, and then uses that until a node responds."""
+    async def _start_cached(self, key: Key, fallback: Chooser | None = None,
+                            is_connected: bool = False) -> Chooser:
+        """Starts a watch if necessary, and waits for its list. After the timeout, uses an
+        earlier list or `fallback`. That wait is short, unless a node may merely be slow."""
         pool = self._cached.get(key)
         if pool is None or pool.watch.is_over:
             watch = self._watch_of([*key, SERVING])
@@ -158,7 +160,8 @@ class Finder(Hearer):
             pool = self._cached[key] = Pool(watch, key, trusted)
         pool.idle_s = 0
         fallback = pool.trusted or fallback
-        seconds = min(POLL_S, self._nodes.timeout) if fallback else self._nodes.timeout
+        is_short = pool.trusted or (fallback and not is_connected)
+        seconds = min(POLL_S, self._nodes.timeout) if is_short else self._nodes.timeout
         try:
             await within(seconds, pool.first(or_none=True), lambda: NO_RESPONSE)
         except AuroraTimeout:

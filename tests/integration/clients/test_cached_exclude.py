@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import asyncio
 import itertools
+import threading
 import time
 from typing import Any
 
@@ -74,7 +75,7 @@ def test_spare_is_current_when_the_node_fails(graded: Node, make: Make, change: 
 @pytest.mark.parametrize("before", ["me", None])
 def test_frozen_node_delays_at_most_one_call(node: Node, make: Make, before: str | None) -> None:
     assert node.register("me", ["db"]).ok
-    client = make([node], timeout=5)
+    client = make([node], timeout=2)
     choices(client, before, 1)
     node.freeze()
     began = time.monotonic()
@@ -87,6 +88,14 @@ def test_frozen_node_delays_at_most_one_call(node: Node, make: Make, before: str
     assert node.register("sick", ["db"]).ok
     assert node.post("/v1/peers/sick/health", {"health": "unhealthy"}).ok
     wait_until(lambda: choices(client, "me", 1) == ["sick"], 10, "the watch has recovered")
+
+
+def test_slow_node_still_supplies_the_spare(graded: Node, make: Make) -> None:
+    client = make([graded], timeout=20)
+    choices(client, None, 1)
+    graded.freeze()
+    threading.Timer(2, graded.thaw).start()
+    assert choices(client, GOOD, 1) == ["sick"]
 
 
 def test_refusal_of_the_node_is_reported(graded: Node, make: Make) -> None:
