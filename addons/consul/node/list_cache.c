@@ -56,10 +56,9 @@ static void list_cache_shrink(struct list_cache *cache, size_t bytes)
     }
 }
 
-const struct list_section *list_cache_find(struct list_cache *cache, const struct view *view,
-                                           const struct routing *routing,
-                                           const struct parameters *wanted, struct span service,
-                                           uint64_t now_ms)
+static struct list_cache_entry *list_cache_lookup(struct list_cache *cache, const struct view *view,
+                                                  const struct parameters *wanted,
+                                                  struct span service)
 {
     struct list_cache_entry *entry;
 
@@ -68,6 +67,16 @@ const struct list_section *list_cache_find(struct list_cache *cache, const struc
     TABLE_FOREACH(entry, &cache->by_key, hash)
         if (span_equal(entry->key, buffer_span(&cache->key)))
             break;
+    return entry;
+}
+
+const struct list_section *list_cache_find(struct list_cache *cache, const struct view *view,
+                                           const struct routing *routing,
+                                           const struct parameters *wanted, struct span service,
+                                           uint64_t now_ms)
+{
+    struct list_cache_entry *entry = list_cache_lookup(cache, view, wanted, service);
+
     if (entry == NULL)
         return NULL;
     const struct list_section *section = &entry->section;
@@ -102,6 +111,27 @@ void list_cache_fill(struct list_cache *cache, const struct view *view,
     table_add(&cache->by_key, entry->hash, entry);
     TAILQ_INSERT_TAIL(&cache->by_use, entry, next);
     cache->bytes += bytes;
+}
+
+/* The parts are stored as the text of a service without a name. */
+struct list_parts list_cache_take_parts(struct list_cache *cache, const struct view *view,
+                                        const struct parameters *wanted)
+{
+    struct list_cache_entry *entry = list_cache_lookup(cache, view, wanted, span_of("", 0));
+    struct list_parts parts = {0};
+
+    if (entry != NULL) {
+        memcpy(&parts, entry->section.text.data, sizeof parts);
+        list_cache_remove(cache, entry);
+    }
+    return parts;
+}
+
+void list_cache_put_parts(struct list_cache *cache, const struct view *view,
+                          const struct parameters *wanted, const struct list_parts *parts)
+{
+    key_write(&cache->key, wanted, span_of("", 0));
+    list_cache_fill(cache, view, &(struct list_section){.text = span_of(parts, sizeof *parts)});
 }
 
 void list_cache_init(struct list_cache *cache)

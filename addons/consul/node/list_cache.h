@@ -15,6 +15,13 @@ struct list_section {
     bool uses_routing;
 };
 
+/* For a list of all services, the parts of the view (VIEW_PARTS) that a scan must visit even if
+ * they are unchanged. Most add nothing to a short list, such as that of the critical checks. */
+struct list_parts {
+    uint64_t generation, routing_generation; /* 0 if nothing is known */
+    bool is_needed[VIEW_PARTS], uses_routing[VIEW_PARTS];
+};
+
 struct list_cache {
     struct table by_key;
     TAILQ_HEAD(, list_cache_entry) by_use; /* least recently used first */
@@ -30,3 +37,8 @@ const struct list_section *list_cache_find(struct list_cache *, const struct vie
                                            struct span service, uint64_t now_ms);
 /* Stores a copy of the section that the last lookup did not find, unless it is too large. */
 void list_cache_fill(struct list_cache *, const struct view *, const struct list_section *);
+/* Removes the parts of this list from the cache, and returns them, or zeros. */
+struct list_parts list_cache_take_parts(struct list_cache *, const struct view *,
+                                        const struct parameters *);
+void list_cache_put_parts(struct list_cache *, const struct view *, const struct parameters *,
+                          const struct list_parts *);

@@ -244,6 +244,8 @@ static bool scan_copy_section(struct scan *scan, const struct api *api)
     }
     if (cached->text.len > 0)
         writer_raw(&scan->json, cached->text);
+    scan->parts.is_needed[cached->stamp.part] |= cached->text.len > 0 || cached->expires_ms != 0;
+    scan->parts.uses_routing[cached->stamp.part] |= cached->uses_routing;
     scan->result.uses_routing |= cached->uses_routing;
     scan_limit_expiry(&scan->result.expires_ms, cached->expires_ms);
     return true;
@@ -253,7 +255,11 @@ static bool scan_copy_section(struct scan *scan, const struct api *api)
 static void scan_end_section(struct scan *scan, const struct view *view)
 {
     size_t offset = scan->section.offset;
+    unsigned part = view_stamp_of(view, scan_service(scan)).part;
 
+    scan->parts.is_needed[part] |=
+        offset < scan->body.len || scan->section.expires_ms != 0 || !scan->section.is_cacheable;
+    scan->parts.uses_routing[part] |= scan->section.uses_routing;
     scan->section.is_begun = false;
     scan->result.uses_routing |= scan->section.uses_routing;
     scan_limit_expiry(&scan->result.expires_ms, scan->section.expires_ms);
@@ -262,7 +268,7 @@ static void scan_end_section(struct scan *scan, const struct view *view)
     offset += offset < scan->body.len && scan->body.data[offset] == ',';
     const struct list_section section = {
         .text = span_of(scan->body.data + offset, scan->body.len - offset),
-        .stamp = {view_stamp_of(view, scan_service(scan)).part, scan->result.stamp.generation},
+        .stamp = {part, scan->result.stamp.generation},
         .routing_generation = scan->result.routing_generation,
         .expires_ms = scan->section.expires_ms,
         .uses_routing = scan->section.uses_routing};
@@ -388,13 +394,66 @@ static void scan_put_hosts(struct scan *scan, const struct api *api)
 
 /* --- Whole lists --- */
 
+static void scan_add_name(struct scan *scan, const struct view_archetype *archetype)
+{
+    char name[NAME_BYTES] = "";
+
+    memcpy(name, archetype->name.data, archetype->name.len);
+    buffer_add(&scan->names, name, sizeof name);
+}
+
+static int scan_compare_names(const void *a, const void *b)
+{
+    return strcmp(a, b);
+}
+
+/* Skips the parts of the view that added nothing to this list last time, and have not changed. */
+static void scan_add_all_names(struct scan *scan, const struct view *view)
+{
+    const struct view_archetype *archetype;
+    struct list_parts last = {0};
+
+    if (scan->cache != NULL && !scan->has_origin) {
+        last = list_cache_take_parts(scan->cache, view, scan->wanted);
+        scan->parts.generation = scan->result.stamp.generation;
+        scan->parts.routing_generation = scan->result.routing_generation;
+    }
+    for (unsigned part = 0; part < VIEW_PARTS; part++)
+        if (last.is_needed[part] ||
+            !view_is_unchanged(view, (struct view_stamp){part, last.generation}) ||
+            !routing_is_unchanged(scan->routing, part, last.routing_generation)) {
+            LIST_FOREACH(archetype, &view->by_part[part], same_part)
+                scan_add_name(scan, archetype);
+        } else if (last.uses_routing[part]) {
+            scan->parts.uses_routing[part] = scan->result.uses_routing = true;
+        }
+}
+
+static void scan_collect_names(struct scan *scan, const struct api *api)
+{
+    struct span service =
+        parameters_name_a_node(scan->wanted) ? span_of("", 0) : scan->wanted->service;
+    const struct view_archetype *archetype;
+
+    if (service.len == 0) {
+        scan_add_all_names(scan, &api->view);
+    } else if (api->options.is_consul_strict) {
+        LIST_FOREACH(archetype, &api->view.by_part[scan->result.stamp.part], same_part)
+            if (ascii_equal_nocase(archetype->name, service))
+                scan_add_name(scan, archetype);
+    } else if ((archetype = view_archetype_find(&api->view, service)) != NULL) {
+        scan_add_name(scan, archetype);
+    }
+    if (scan->names.len > 0)
+        qsort(scan->names.data, scan->names.len / NAME_BYTES, NAME_BYTES, scan_compare_names);
+}
+
 static void scan_put_node_head(struct scan *scan, const struct api *api)
 {
     const struct view_member *member = hosts_find(&api->view, scan->wanted->service);
 
     if (!scan_lists_host(scan, &api->view, member)) {
         writer_null(&scan->json);
-        buffer_clear(&scan->names);
         scan->closers = "";
         return;
     }
@@ -426,6 +485,8 @@ static bool scan_put_head(struct scan *scan, const struct api *api, uint64_t unt
         if (has_hosts)
             scan_put_hosts(scan, api);
     }
+    if (wanted->list != LIST_NODES && *scan->closers != '\0') /* an unknown node is just null */
+        scan_collect_names(scan, api);
     return true;
 }
 
@@ -451,40 +512,11 @@ bool scan_advance(struct scan *scan, const struct api *api, uint64_t until_us)
     bool is_done = scan_services(scan, api, until_us);
     if (is_done)
         scan_put_tail(scan);
+    if (is_done && scan->parts.generation != 0 && !scan->body.is_full)
+        list_cache_put_parts(scan->cache, &api->view, scan->wanted, &scan->parts);
     scan->result.hash =
         fnv64_add(scan->result.hash, span_of(scan->body.data + hashed, scan->body.len - hashed));
     return is_done;
-}
-
-static void scan_add_name(struct scan *scan, const struct view_archetype *archetype)
-{
-    char name[NAME_BYTES] = "";
-
-    memcpy(name, archetype->name.data, archetype->name.len);
-    buffer_add(&scan->names, name, sizeof name);
-}
-
-static int scan_compare_names(const void *a, const void *b)
-{
-    return strcmp(a, b);
-}
-
-static void scan_collect_names(struct scan *scan, const struct api *api, struct span service)
-{
-    const struct view_archetype *archetype;
-
-    if (service.len == 0) {
-        for (size_t at = 0; (archetype = view_archetype_next(&api->view, &at)) != NULL;)
-            scan_add_name(scan, archetype);
-    } else if (api->options.is_consul_strict) {
-        LIST_FOREACH(archetype, &api->view.by_part[scan->result.stamp.part], same_part)
-            if (ascii_equal_nocase(archetype->name, service))
-                scan_add_name(scan, archetype);
-    } else if ((archetype = view_archetype_find(&api->view, service)) != NULL) {
-        scan_add_name(scan, archetype);
-    }
-    if (scan->names.len > 0)
-        qsort(scan->names.data, scan->names.len / NAME_BYTES, NAME_BYTES, scan_compare_names);
 }
 
 /* As in Consul, an unknown node in `near` leaves the order unchanged. */
@@ -521,8 +553,6 @@ void scan_begin(struct scan *scan, const struct api *api, const struct routing *
     buffer_init(&scan->tags, SIZE_MAX / 2);
     buffer_init(&scan->names, SIZE_MAX / 2);
     writer_begin(&scan->json, &scan->body);
-    if (wanted->list != LIST_NODES)
-        scan_collect_names(scan, api, service);
     if (wanted->list != LIST_NODE)
         scan_set_origin(scan, &api->view, wanted->near);
 }

@@ -26,9 +26,10 @@ struct scan {
     struct scan_result result;
     struct buffer body, tags;
     struct json_writer json;
-    struct buffer names; /* of the services, each padded to the same length */
-    size_t at;           /* offset of the current one */
-    bool has_head;       /* everything before the first instance is written */
+    struct buffer names;     /* of the services, each padded to the same length */
+    size_t at;               /* offset of the current one */
+    struct list_parts parts; /* for the next scan, if their generation is set */
+    bool has_head;           /* everything before the first instance is written */
     /* The tags of the nodes that have an instance, and of those with an attended one. */
     struct table occupied, attended;
     /* With `near`, the elements of other nodes wait in one JSON array for each distance. */

@@ -86,6 +86,7 @@ static void lists_compare_during_changes(void)
     const struct parameters lists[] = {
         {.list = LIST_SERVICES},
         {.list = LIST_CHECKS},
+        {.list = LIST_CHECKS, .tags = {span_of_text("traefik.enable=false")}, .tag_count = 1},
         {.list = LIST_CHECKS, .status = span_of_text("critical")},
         {.list = LIST_INSTANCES, .service = a},
         {.list = LIST_HEALTH, .service = a},
@@ -152,7 +153,32 @@ Test(consul_cache, loopback_address_of_another_node_is_not_cached)
                                                          .port = 80,
                                                          .ttl_s = 300}});
     (void)list_scan(&(struct parameters){.list = LIST_CHECKS}, &cache, false);
-    cr_assert_eq(cache.bytes, 0);
+    cr_assert_eq(cache.by_key.count, 1); /* only the list's parts */
+    const struct parameters critical = {.list = LIST_CHECKS, .status = span_of_text("critical")};
+    uint64_t empty = list_scan(&critical, &cache, false).hash;
+    view_member_find(&stage->api.view, STAGE_OTHER)->addr =
+        (struct addr){ADDR_IPV4, {203, 0, 113, 9}, 4747};
+    cr_assert_neq(list_scan(&critical, &cache, false).hash, empty);
+}
+
+Test(consul_cache, short_list_skips_the_services_that_are_unchanged)
+{
+    const struct parameters critical = {.list = LIST_CHECKS, .status = span_of_text("critical")};
+    unsigned steps = 0;
+    struct scan scan;
+    char name[16];
+
+    for (unsigned i = 0; i < 100; i++) {
+        snprintf(name, sizeof name, "s%u", i);
+        stage_peer(stage, STAGE_OWN, name, name, "{}");
+    }
+    (void)list_scan(&critical, &cache, false);
+    stage_peer(stage, STAGE_OWN, "new", name, "{}");
+    scan_begin(&scan, &stage->api, &routing, &critical);
+    for (scan.cache = &cache; !scan_advance(&scan, &stage->api, 0);)
+        steps++;
+    scan_end(&scan);
+    cr_assert(steps > 0 && steps < 30, "%u steps", steps);
 }
 
 Test(consul_cache, memory_is_bounded)
