@@ -255,6 +255,14 @@ def pytest_runtest_setup(item):
                     pytrace=False)
 
 
+def group_of(item):
+    """The saved data of all releases would take longer than all other quick tests together."""
+    parameters = item.callspec.params if hasattr(item, "callspec") else {}
+    if item.path.stem == "test_saved_data" and "release" in parameters:
+        return f"saved-{os.path.basename(parameters['release'])}"
+    return item.path.stem
+
+
 def minutes_of(item):
     mark = item.get_closest_marker("extended")
     return mark.kwargs.get("minutes", 0) if mark else 0
@@ -269,4 +277,4 @@ def pytest_collection_modifyitems(items):
         if item.path.parent.name in RARELY_CHANGED and item.get_closest_marker("extended"):
             item.add_marker(pytest.mark.release_check("tests code that rarely changes"))
         if not item.get_closest_marker("xdist_group"):
-            item.add_marker(pytest.mark.xdist_group(item.path.stem))
+            item.add_marker(pytest.mark.xdist_group(group_of(item)))
