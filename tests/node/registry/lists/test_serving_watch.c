@@ -10,6 +10,7 @@
 
 #define SEED       1
 #define MANY_PEERS 400
+#define ROUNDS     200
 
 TestSuite(serving_watch, .init = stage_begin, .fini = stage_end);
 
@@ -247,5 +248,53 @@ Test(serving_watch, remote_peer_with_a_loopback_address_is_graded_again_without_
     *home = addr_loopback(ADDR_IPV4, 4747); /* as if this machine had got its address */
     stage_wait(stage, WATCHER_KEEP_ALIVE_MS + 10);
     cr_assert_eq(count_events(watch, &(unsigned){0}), 1);
+    serving_watch_free(watch);
+}
+
+/* Applies one result to the client's peers. Returns false if the client is up to date. */
+static bool follow_once(struct serving_watch *watch, json_t *peers)
+{
+    stage->api.http.until_us = 0;
+    struct serving_change change = serving_watch_next(watch);
+
+    if (change.kind < SERVING_UP)
+        return change.kind == SERVING_LATER;
+    struct span id = statement_peer_id_of(
+        blob_span(change.kind == SERVING_DOWN ? change.record : change.peer->record));
+    bool was_known = json_object_deln(peers, (const char *)id.data, id.len) == 0;
+    if (was_known == (change.kind == SERVING_UP))
+        cr_assert_fail("seed %d: the event repeats what the client knows", SEED);
+    if (change.kind != SERVING_DOWN)
+        json_object_setn(peers, (const char *)id.data, id.len, json_true());
+    blob_release(change.record);
+    return true;
+}
+
+Test(serving_watch, changes_in_the_middle_of_a_comparison_are_not_lost)
+{
+    const struct watch_filter web = {
+        .query = {.is_serving = true, .archetypes = {span_of_text("web")}, .archetype_count = 1}};
+    struct http_conn *conn = conn_told("GET /v1/watch HTTP/1.1\r\nHost: n1\r\n\r\n");
+    struct serving_watch *watch = serving_watch_new(&stage->api, &web);
+    json_auto_t *peers = json_object();
+    struct prng prng;
+
+    prng_seed(&prng, (uint8_t[32]){SEED});
+    for (unsigned round = 0; round < ROUNDS; round++) {
+        for (unsigned left = prng_below(&prng, 30); left > 0; left--) {
+            make_random_change(&prng, round < ROUNDS / 2 ? 5 : MANY_PEERS);
+            stage_wait(stage, 5);
+            if (prng_below(&prng, 2) == 0)
+                (void)follow_once(watch, peers);
+        }
+        for (unsigned i = 0; i < 2; i++)
+            for (stage_wait(stage, 20); follow_once(watch, peers);)
+                continue;
+        mem_free(read_events(conn));
+        json_auto_t *listed = discover("");
+        cr_assert_eq(json_object_size(peers), json_object_size(listed), "seed %d", SEED);
+        json_object_update(listed, peers);
+        cr_assert_eq(json_object_size(peers), json_object_size(listed), "seed %d", SEED);
+    }
     serving_watch_free(watch);
 }
