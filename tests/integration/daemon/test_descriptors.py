@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import contextlib
 import http.client
+import select
 import socket
 from typing import Any, Iterator, List
 
@@ -48,7 +49,7 @@ def started(cluster: Any, *options: str, descriptors: int = FEW) -> Any:
 @pytest.mark.parametrize("threads", ["1", "3"])
 def test_idle_connections_keep_nobody_out(cluster: Any, says: bytes, threads: str) -> None:
     node = started(cluster, "--http-threads", threads)
-    with crowd(node, 2 * FEW, says):
+    with crowd(node, 2 * FEW, says) as socks:
         for number in range(2 * FEW):
             body = f'{{"peer_id":"p{number}","port":1}}'
             assert ask(node, "127.0.0.2", "POST", "/register", body) == 200
@@ -57,7 +58,12 @@ def test_idle_connections_keep_nobody_out(cluster: Any, says: bytes, threads: st
         assert "converged" in aurora("status", "--data", node.data)
         other = cluster.add("n1")
         wait_until(lambda: other.sees_alive(["n0", "n1"]), 10, "another node joins")
-    assert node.metric("aurora_http_connections_replaced_total") > FEW
+        closed = select.poll()
+        for sock in socks:
+            closed.register(sock, select.POLLRDHUP)
+        assert len(closed.poll(0)) > FEW
+    # The counter omits spare connections, which the node closes after one response.
+    assert says or node.metric("aurora_http_connections_replaced_total") > FEW
     assert "Too many open files" not in node.log()
 
 
