@@ -94,6 +94,8 @@ async function bestListOf(nodes, serving) {
 class Pool {
   choose = null;
   idleMs = 0;
+  exclusions = new Map(); /* { exclude, usedAt }, by the second watch's key */
+  openSecond = null;
   #trustEndsAt = Infinity;
   #polled = null;
   #isCold = false;
@@ -110,6 +112,7 @@ class Pool {
       if ((this.idleMs += POLL_MS) >= IDLE_MS) watch.close();
       if (watch.state === 'closed') return;
       if (!watch.isComplete) await poll().then(() => this.#update());
+      this.#checkExclusions();
       setIdleTimer(tend, POLL_MS);
     };
     setIdleTimer(tend, POLL_MS);
@@ -133,6 +136,19 @@ class Pool {
     for await (const _ of this.watch) {
       if (!this.choose && this.watch.isComplete === false) await poll();
       this.#update();
+      this.#checkExclusions();
+    }
+  }
+
+  /* Opens a second watch for each recently used set of IDs that covers the list. */
+  #checkExclusions() {
+    for (const [key, { exclude, usedAt }] of this.exclusions) {
+      if (Date.now() - usedAt >= IDLE_MS) {
+        this.exclusions.delete(key);
+      } else if (this.watch.state !== 'closed' && this.choose?.() && !this.choose(exclude)) {
+        this.exclusions.delete(key); /* so that a refused watch is not repeated */
+        this.openSecond(exclude);
+      }
     }
   }
 
@@ -242,11 +258,14 @@ export class Finder extends Emitter {
       return chooserOf(list.peers, list.serving)();
     }
     /* A list has only the peers of the best grade. If all are excluded, the next best come from a
-     * second watch, to which the node applies the exclusions. */
-    const second = exclude.length ? this.#useCached(queryOf({ ...filter, exclude })) : null;
+     * second watch, to which the node applies the exclusions. It starts as soon as recent
+     * exclusions cover the list, because the node may fail before the next call. */
+    const secondKey = exclude.length ? queryOf({ ...filter, exclude }) : null;
+    const second = this.#useCached(secondKey);
     /* Only a filter's first call may fail for want of a node. */
     const fallback = this.#cached.has(key) ? () => null : null;
     const first = this.#useCached(key) ?? await this.#startCached(filter);
+    if (secondKey) this.#cached.get(key).exclusions.set(secondKey, { exclude, usedAt: Date.now() });
     const peer = first(exclude);
     if (peer || !first()) return peer;
     const isConnected = this.#cached.get(key).watch.state === 'live';
@@ -261,15 +280,21 @@ export class Finder extends Emitter {
     return pool.choose;
   }
 
-  /* Starts a watch if necessary, and waits for its list. After the timeout, uses an earlier list
-   * or `fallback`. That wait is short, unless a node may merely be slow. */
-  async #startCached(filter, fallback = null, isConnected = false) {
+  #openCached(filter) {
     const key = queryOf(filter);
     let pool = this.#cached.get(key);
     if (!pool || pool.watch.state === 'closed') {
       const trusted = pool?.choose ?? pool?.trusted;
       this.#cached.set(key, pool = new Pool(this.nodes, filter, [this.closing.signal], trusted));
+      pool.openSecond = (exclude) => this.#openCached({ ...filter, exclude });
     }
+    return pool;
+  }
+
+  /* Starts a watch if necessary, and waits for its list. After the timeout, uses an earlier list
+   * or `fallback`. That wait is short, unless a node may merely be slow. */
+  async #startCached(filter, fallback = null, isConnected = false) {
+    const pool = this.#openCached(filter);
     const standIn = pool.trusted ?? fallback;
     const first = pool.until(() => pool.choose);
     const limitMs = isConnected && !pool.trusted ? this.nodes.options.timeoutMs : POLL_MS;

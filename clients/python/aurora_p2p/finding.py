@@ -117,9 +117,10 @@ class Finder(Hearer):
         key = (*arguments.filters(archetype, metadata, self.peer_id, min_reputation, health),)
         excluded = frozenset(map(_id_text, arguments.as_list(exclude)) if exclude else ())
         # A list has only the peers of the best grade. If all are excluded, the next best come from
-        # a second watch, to which the node applies the exclusions.
-        second_key = (*key, *(("exclude", one) for one in sorted(excluded))) if excluded else key
-        if cached and (first := self._use_cached(key)):
+        # a second watch, to which the node applies the exclusions. It starts as soon as recent
+        # exclusions cover the list, because the node may fail before the next call.
+        second_key = _with_exclusions(key, excluded)
+        if cached and (first := self._use_cached(key, excluded)):
             second = self._use_cached(second_key) if excluded else None  # also keeps it open
             if (peer := first(excluded)) or not first():
                 return peer
@@ -133,6 +134,7 @@ class Finder(Hearer):
             # Only a filter's first call may fail for want of a node.
             fallback = _chooser([], True) if key in self._cached else None
             choose = await self._start_cached(key)
+            choose = self._use_cached(key, excluded) or choose
             if (found := choose(excluded)) or not choose():
                 return found
             is_connected = key in self._cached and self._cached[key].watch._stream is not None
@@ -140,24 +142,31 @@ class Finder(Hearer):
 
         return fetch
 
-    def _use_cached(self, key: Key) -> Chooser | None:
-        """Returns the list of a running watch, if there is one, and resets its idle time."""
+    def _use_cached(self, key: Key, excluded: frozenset[str] = frozenset()) -> Chooser | None:
+        """Returns the list of a running watch, if there is one, and records its use."""
         pool = self._cached.get(key)
         if pool is None or pool.watch.is_over:
             return None
         pool.idle_s = 0
+        if excluded:
+            pool.exclusions[excluded] = time.monotonic()
         return pool.choose
 
-    async def _start_cached(self, key: Key, fallback: Chooser | None = None,
-                            is_connected: bool = False) -> Chooser:
-        """Starts a watch if necessary, and waits for its list. After the timeout, uses an
-        earlier list or `fallback`. That wait is short, unless a node may merely be slow."""
+    def _open_cached(self, key: Key) -> Pool:
         pool = self._cached.get(key)
         if pool is None or pool.watch.is_over:
             watch = self._watch_of([*key, SERVING])
             watch._shared, watch._release = self._life.keeper.spare()
             trusted = None if pool is None else pool.choose or pool.trusted
             pool = self._cached[key] = Pool(watch, key, trusted)
+            pool.open_second = weakly(self._open_cached)
+        return pool
+
+    async def _start_cached(self, key: Key, fallback: Chooser | None = None,
+                            is_connected: bool = False) -> Chooser:
+        """Starts a watch if necessary, and waits for its list. After the timeout, uses an
+        earlier list or `fallback`. That wait is short, unless a node may merely be slow."""
+        pool = self._open_cached(key)
         pool.idle_s = 0
         fallback = pool.trusted or fallback
         is_short = pool.trusted or (fallback and not is_connected)
@@ -286,6 +295,10 @@ def _chooser(peers: list[PeerInfo], are_serving: bool) -> Chooser:
     return choose
 
 
+def _with_exclusions(key: Key, excluded: frozenset[str]) -> Key:
+    return (*key, *(("exclude", one) for one in sorted(excluded))) if excluded else key
+
+
 def _id_text(peer_id: object) -> str:
     """Returns the ID that a node would read from a query, where a UUID or a number works too."""
     return peer_id.decode(errors="replace") if isinstance(peer_id, bytes) else (
@@ -346,6 +359,8 @@ class Pool(Changing):
         self.watch, watch.client = watch, None  # lets the client be garbage-collected
         self.choose: Chooser | None = None
         self.trusted, self.idle_s, self._filters = trusted, idle_s, filters
+        self.exclusions: dict[frozenset[str], float] = {}  # when each set of IDs was last used
+        self.open_second: Callable[[Key], object] = lambda _: None
         self._trust_ends = math.inf
         self._polled: Chooser | None = None
         self._is_cold = False
@@ -368,6 +383,7 @@ class Pool(Changing):
                 await self._poll()
             if events and self.watch.is_synced:
                 self._update()
+                self._check_exclusions()
             self.changed()
 
     async def _tend(self) -> None:
@@ -378,7 +394,18 @@ class Pool(Changing):
                 await self._poll()
                 self._update()
                 self.changed()
+            self._check_exclusions()
         self.watch.close()
+
+    def _check_exclusions(self) -> None:
+        """Opens a second watch for each recently used set of IDs that covers the list."""
+        choose = None if self.watch.is_over else self.choose
+        for excluded, used_at in self.exclusions.copy().items():  # other threads add to it
+            if time.monotonic() - used_at >= IDLE_S:
+                del self.exclusions[excluded]
+            elif choose and not choose(excluded) and choose():
+                del self.exclusions[excluded]  # so that a refused watch is not repeated
+                self.open_second(_with_exclusions(tuple(self._filters), excluded))
 
     async def _poll(self) -> None:
         with contextlib.suppress(AuroraError):

@@ -72,6 +72,20 @@ def test_spare_is_current_when_the_node_fails(graded: Node, make: Make, change: 
     wait_until(lambda: set(choices(client, GOOD, 10)) == {spare}, 2, "the choice is current")
 
 
+def test_spare_is_cached_before_a_call_needs_it(node: Node, make: Make) -> None:
+    for peer_id in ("me", "other"):
+        assert node.register(peer_id, ["db"]).ok
+    client = make([node])
+    assert choices(client, "me", 1) == ["other"]
+    assert choices(client, "other", 1) == ["me"]
+    assert node.post("/v1/peers/other/health", {"health": "unhealthy"}).ok
+    wait_until(lambda: node.metric("aurora_http_watchers") == 2, 5, "the spare is watched")
+    assert client.choose("marker", cached=True) is None  # its list arrives after the spare's
+    assert node.metric("aurora_http_watchers") == 3
+    node.kill()
+    assert choices(client, "me", 1) == ["other"]
+
+
 @pytest.mark.parametrize("before", ["me", None])
 def test_frozen_node_delays_at_most_one_call(node: Node, make: Make, before: str | None) -> None:
     assert node.register("me", ["db"]).ok
