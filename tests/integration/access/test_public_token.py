@@ -264,7 +264,7 @@ async def test_each_forwarded_address_has_its_own_limit_of_streams_and_groups(cl
         with eve.request("GET", "/v1/watch", stream=True) as watch:
             assert watch.status_code == 200
             assert eve.request("GET", "/v1/watch", stream=True).status_code == 429
-            with pytest.raises(websockets.InvalidStatusCode, match="429"):
+            with pytest.raises(websockets.InvalidHandshake, match="429"):
                 await eve.connect()
             other = await ann.connect()
         wait_until(lambda: eve.request("HEAD", "/v1/watch").ok, 10, "the closed stream is free")

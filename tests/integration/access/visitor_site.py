@@ -12,6 +12,8 @@ from harness import aurora, secret_file
 PAGE = ("public", "read", "register:browser/visitor-*", "send:browser")
 # The most that a public token can be given.
 WIDEST = ("public", "read", "register", "send")
+WEBSOCKETS_MAJOR = int(websockets.__version__.split(".")[0])
+HEADERS_OPTION = "additional_headers" if WEBSOCKETS_MAJOR >= 14 else "extra_headers"
 
 
 def description(name, **more):
@@ -74,7 +76,7 @@ class Visitor:
 
     async def connect(self, path="/v1/connect", **more):
         url = f"ws://{self.node.http}{path}"
-        options = {"extra_headers": self.headers, "max_size": None, "close_timeout": 0, **more}
+        options = {HEADERS_OPTION: self.headers, "max_size": None, "close_timeout": 0, **more}
         socket = await websockets.connect(url, **options)
         self.site.stack.callback(socket.transport.abort)
         return Connection(socket)
