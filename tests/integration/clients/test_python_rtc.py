@@ -18,7 +18,6 @@ call = pytest.importorskip("aurora_p2p.call")
 
 pytestmark = [
     pytest.mark.extended("needs a browser"),
-    pytest.mark.release_check("tests code that rarely changes"),
     pytest.mark.usefixtures("own_network"),
 ]
 
