@@ -2,7 +2,7 @@
 openapi: 3.0.3
 info:
   title: Aurora
-  version: 1.9.0
+  version: 1.10.0
   description: >-
     Aurora is a decentralized service registry. Every node serves this API from its own copy of the registry;
     docs/develop/http.md is the guide. Every route is also available under the prefixes /dev, /staging and /prod,

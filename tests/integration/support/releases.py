@@ -33,6 +33,7 @@ RELEASES = [
     Release("1.6.0", "42b943778439c80263d46adbb04a33d1d72b1d81"),
     Release("1.7.0", "bdda2951f8159b2c58967d1845c2caf17ef650ee"),
     Release("1.8.0", "efbf47def0e49d8aa164f6b87bf3a6e28b874d8f"),
+    Release("1.9.0", "a90cc1d9170adf9ec9cbd5f311bed44d99431336"),
 ]
 TODAY = Release("today", "")
 PROGRAMS = ("aurora-node", "aurora")
