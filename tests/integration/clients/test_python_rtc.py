@@ -194,7 +194,7 @@ const client = await DiscoveryClient.create({ endpoints: ['%(node)s'], peerId: '
 client.on('connection', ({ channel, connection }) => {
   channel.onmessage = ({ data }) => {
     if (data === 'look for another way') connection.restartIce();
-    channel.send(data === 'state' ? connection.signalingState : data);
+    channel.send(data);
   };
 });
 client.on('message', async ({ from, data }) => {
@@ -228,8 +228,16 @@ async def test_a_page_in_a_browser_and_a_program_call_one_another(cluster, tmp_p
             assert [message async for message in called] == []
             # The page tries to restart ICE, which aiortc cannot do. The connection must survive
             # that.
+            offered, deliver = [], program.sync._signalled
+
+            def record(sender, signal):
+                deliver(sender, signal)
+                offered.append(signal.get("description", {}).get("type") == "offer")
+
+            program.sync._signalled = record
             await channel.send("look for another way")
-            while await channel.receive() != "have-local-offer":
-                await channel.send("state")
+            assert await channel.receive() == "look for another way"
+            while not any(offered):
+                await asyncio.sleep(0.01)
             await channel.send("still here")
             assert await channel.receive() == "still here"
