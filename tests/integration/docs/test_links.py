@@ -80,7 +80,7 @@ def test_only_the_compatibility_page_names_older_releases():
     """The protocol's specification and the benchmarks have to name them too."""
     release = re.compile(r"(?:[Rr]eleases?|older than|\sversion|runs|before)\s[01]\.[1-5]\b")
     allowed = {manual.DOCS / f"{name}.md" for name in (
-        "reference/compatibility", "reference/performance")}  # fmt: skip
+        "reference/compatibility", "reference/earlier-releases", "reference/performance")}
     allowed.update(manual.DOCS.glob("internals/protocol-*.md"))
     for page in {ROOT / "README.md", manual.DOCS / "openapi.yaml", *manual.pages()} - allowed:
         assert not release.findall(page.read_text(encoding="utf-8")), page
