@@ -523,12 +523,19 @@ def test_waiting_requests_do_not_reach_a_new_worker(machines: Machines, name: st
 
 
 def test_a_burst_after_a_swap_does_not_reach_the_replacement(machines: Machines) -> None:
+    """The new model may respond until the worker has read the list, so the server holds its
+    responses until then. The burst must cause that read: the next poll would come too late."""
     server = machines.add(0, "first", Server("model0"), "--inference-only")
-    server.release.set()
     server.closes = True  # only new connections, as after a restart
     for turn in range(10):
+        server.release.clear()
         server.models = (f"model{turn + 1}",)
+        restarted = time.monotonic() + 0.01  # RECENT_MS in server_watch.c
+        wait_until(lambda: time.monotonic() > restarted, 5, "a real server could have restarted")
         burst = [machines.hold(at % 2, {"model": f"model{turn}"}) for at in range(16)]
+        wait_until(lambda: all(node.peers(archetype=server.models[0]) for node in machines.nodes),
+                   20, "both nodes know the new model")  # fmt: skip
+        server.release.set()
         assert {each.result().status_code for each in burst} <= {404, 503}, turn
 
 
