@@ -9,6 +9,7 @@ import pytest
 import yaml
 
 import conda
+import retried
 from harness import ended, environment, run
 
 pytestmark = pytest.mark.extended("tests the CI scripts, and not the programs")
@@ -45,6 +46,28 @@ def test_failed_job_fails_the_run_and_later_jobs_still_run(tmp_path):
     assert done.returncode == 1
     assert "ci: fresh FAILED" in done.stdout and "ci: fuzzers passed" in done.stdout
     assert "no job 'fuzz'" in run(script, "fuzz", status=2)
+
+
+def test_summary_has_the_ten_slowest_files_of_each_job(tmp_path):
+    for name in (".ci/packages", "make", "tests/rust/build"):
+        write(tmp_path / name, "#!/bin/sh\n")
+    for name, count in {".ci/fresh": 12, "tests/run": 1}.items():
+        write(tmp_path / name,
+              f'#!/bin/sh\n[ "$AURORA_TEST_SLOWEST" ] && seq -f "slow: %g s {name}" {count}\n')
+    script = shutil.copy(ROOT / ".ci/run", tmp_path / ".ci")
+    summary = run(script, "fresh", "rust", env=with_programs_of(tmp_path)).split("\n\n")[-1]
+    assert [line.partition(" in ")[0] for line in summary.splitlines()[:-1]] == [
+        "ci: fresh passed", *(f" {seconds} s .ci/fresh" for seconds in range(12, 2, -1)),
+        "ci: rust passed", " 1 s tests/run"]
+
+
+def test_each_retried_test_exists_and_needs_a_reason(tmp_path):
+    for file, name in (test.split("::") for test in retried.read(ROOT)):
+        assert any(f"def {name}(" in path.read_text()
+                   for path in ROOT.glob(f"tests/integration/*/{file}")), name
+    write(tmp_path / retried.PATH, "test_a.py::test_flaky: \n")
+    with pytest.raises(SystemExit, match="REASON"):
+        retried.read(tmp_path)
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="needs root")

@@ -67,7 +67,9 @@ def test_only_a_lasting_difference_without_an_entry_fails(
     selection = runner["Selection"](["tests/test_old.py"])
     arguments = argparse.Namespace(options=[])
     outcomes = runner["run_suite"](runner["suites"]()[0], selection, permitted, tmp_path, arguments)
-    runner["retry"](tmp_path, outcomes)
+    runner["retry"](tmp_path, outcomes, {"test_old.py::test_differs_too"})
+    assert "flaky" not in outcomes.values()
+    runner["retry"](tmp_path, outcomes, {"test_old.py::test_flaky"})
     assert sorted(runner["summarize"]("old", outcomes, permitted)) == [
         "failed: old tests/test_old.py::test_differs_too",
         "flaky: old tests/test_old.py::test_flaky",

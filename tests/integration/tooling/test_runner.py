@@ -62,6 +62,9 @@ def runner(
 
 
 def write_suite(folder: pathlib.Path, source: str, **more_files: str) -> None:
+    (folder / "tests").mkdir()
+    (folder / "tests/retried.txt").write_text("".join(
+        f"test_a.py::test_{name}: a reason\n" for name in ("flaky", "fails", "skips_later")))
     (folder / "suite").mkdir()
     for name, text in {"test_a": PRELUDE + source, **more_files}.items():
         (folder / "suite" / f"{name}.py").write_text(text)
@@ -102,10 +105,25 @@ def test_known():
     assert lines[-1] == "4 passed, 0 failed, 3 skipped"
 
 
-def test_four_failures_are_not_retried(tmp_path: pathlib.Path) -> None:
-    status, lines = run_suite(tmp_path, FLAKY % list("abcd"))
-    assert status == 1
-    assert lines[-1] == "1 passed, 4 failed, 0 skipped"
+def test_only_listed_tests_are_retried(tmp_path: pathlib.Path) -> None:
+    source = FLAKY % ["a"] + FLAKY.replace("test_flaky", "test_flaky_too") % ["b"]
+    status, lines = run_suite(tmp_path, source, test_b=PRELUDE + FLAKY % ["c"])
+    assert (status, lines[-1]) == (1, "3 passed, 2 failed, 0 skipped")
+    assert [line for line in lines if "retrying" in line] == [
+        "retrying suite/test_a.py::test_flaky[a]"]
+
+
+def test_slowest_files_are_listed(tmp_path: pathlib.Path, program: pathlib.Path) -> None:
+    durations = """
+def pytest_runtest_logreport(report):
+    report.duration = (report.when == "call") * (300 if "test_a.py" in report.nodeid else 500)
+"""
+    write_suite(tmp_path, "def test_second(): pass", test_b=PRELUDE,
+                conftest=f"import pytest\n@pytest.hookimpl(tryfirst=True){durations}")
+    _, lines = runner(tmp_path, "suite", f"{program}::suite/*", AURORA_TEST_SLOWEST="1")
+    *files, suite = [line for line in lines if line.startswith("slow:")]
+    assert files == ["slow:  600.0 s suite/test_a.py", "slow:  500.0 s suite/test_b.py"]
+    assert suite.endswith(" s test_x suite")
 
 
 def test_a_retry_that_fails_or_skips_counts_as_one_failure(tmp_path: pathlib.Path) -> None:
