@@ -11,6 +11,7 @@ from typing import Any, Callable, Coroutine
 import scenarios_connect as connect
 import scenarios_jobs as jobs
 import scenarios_other as other
+import scenarios_public as public
 from harness import Cluster, secret_file
 from recorder import Recorder
 from shape import Offer, merged
@@ -27,7 +28,7 @@ SCENARIOS = {
     other.discovery: 1, other.health: 1, other.history: 1, other.administration: 2,
     other.deleted_messages: 1, other.invitations: 1, other.peerjs: 1, other.y_webrtc: 1,
     other.tracker: 1, other.consul_catalogue: 1, other.strict_catalogue: 0, other.base_urls: 0,
-    other.containers: 1,
+    other.containers: 1, public.visitors: 0,
 }  # fmt: skip
 AT_ONCE = 5
 OPTIONS = ["--probe-interval", "0.2", "--suspicion-min", "1"]

@@ -116,6 +116,7 @@ async def health(record: Recorder, cluster: Cluster) -> None:
     for situation, report in (("unhealthy", {"health": "unhealthy", "reason": "disk full"}),
                               ("healthy", {"health": "healthy"}),
                               ("maintenance", {"maintenance": True}),
+                              ("weight", {"weight": 5}), ("reset", {"reset_weight": True}),
                               ("empty report", {})):  # fmt: skip
         await record.http(node, f"POST /v1/peers/web/health, {situation}", json=report)
     await record.http(node, "POST /v1/peers/nobody/health", json={"maintenance": True})

@@ -16,7 +16,7 @@ import secrets
 import socket
 import tempfile
 import time
-from typing import Any, Callable, Dict, List, Tuple
+from typing import Any, Callable, Dict, List, Sequence, Tuple
 
 import websockets
 
@@ -30,7 +30,8 @@ from own_network import own_loopback
 Said = Dict[str, Any]
 Situation = Callable[[Cluster], Tuple[Node, Said]]
 
-FILES = ("identity", "epoch", "snapshot", "deletions", "orphans", "departures", "services")
+FILES = ("identity", "epoch", "snapshot", "deletions", "orphans", "departures", "services",
+         "tokens", "revoked")  # fmt: skip
 COMPRESS_BYTES = 32768  # larger files are stored as NAME.gz
 OPTIONS = ["--join-wait", "0.1", "--trust-proxy", "none"]
 TIMEOUT_S = 30
@@ -55,10 +56,11 @@ def listen_as_server() -> socket.socket:
     return socket.create_server(SERVER)
 
 
-def register_permanent(node: Node) -> str:
-    node.register("db-1", ["db"], SERVER[1], SERVER[0], check={}, permanent=True).raise_for_status()
-    wait_until(lambda: "db-1" in node.peers(health="healthy"), TIMEOUT_S, "its check has passed")
-    return "db-1"
+def register_permanent(node: Node, peer_id: str = "db-1") -> str:
+    node.register(peer_id, ["db"], SERVER[1], SERVER[0], check={},
+                  permanent=True).raise_for_status()  # fmt: skip
+    wait_until(lambda: peer_id in node.peers(health="healthy"), TIMEOUT_S, "its check has passed")
+    return peer_id
 
 
 def deregistered(cluster: Cluster) -> Tuple[Node, Said]:
@@ -74,13 +76,14 @@ def deregistered(cluster: Cluster) -> Tuple[Node, Said]:
     return node, {"peer_id": peer_id}
 
 
-def power_cut(cluster: Cluster, names: List[str]) -> str:
-    """Kills a cluster three days ago. Each of these nodes has a copy of the returned peer."""
+def power_cut(cluster: Cluster, names: List[str], peer_ids: Sequence[str] = ("db-1",)) -> str:
+    """Kills a cluster three days ago. These nodes have copies of the peers. Returns the last."""
     past = ["env", f"LD_PRELOAD={clock_library(cluster.folder)}", f"CLOCK_BACK_S={OUTAGE_S}"]
     *others, home = [cluster.add(name, prefix=past) for name in (*names, "home")]
     cluster.wait_all_alive()
     with listen_as_server():
-        peer_id = register_permanent(home)
+        for peer_id in peer_ids:
+            register_permanent(home, peer_id)
         for file in (node.data / "orphans" for node in others):
             wait_until(lambda: file.exists() and peer_id.encode() in file.read_bytes(), TIMEOUT_S,
                        "the copy is saved")  # fmt: skip

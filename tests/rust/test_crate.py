@@ -101,6 +101,10 @@ def secured(cluster: Cluster, *permissions: str) -> tuple[Node, str]:
     return node, aurora("token", "new", "--data", node.data, *(f"--can={x}" for x in permissions))
 
 
+def test_released_api_and_serialized_structs() -> None:
+    assert start("released_api").wait(30) == 0
+
+
 def test_example_of_the_guide(node: Node) -> None:
     node.register("printer-1", ["printer"], 9100, "198.51.100.22")
     node.register("broken", ["printer"], health_report={"health": "unhealthy"}).raise_for_status()

@@ -148,6 +148,8 @@ def good_statements():
     yield "alive_2_stopped", "alive", stopped
     yield "alive_2_stopped_in_maintenance", "alive", with_(stopped, maintenance="new disk")
     yield "alive_2_ephemeral", "alive", with_(stopped, stopped=0, ephemeral=1)
+    yield "alive_2_ephemeral_stopped", "alive", with_(stopped, ephemeral=1)
+    yield "alive_2_stop_time_unknown", "alive", with_(stopped, stopped=1)
     yield "left", "left", LEFT
     yield "left_full", "left", with_(LEFT, tag=2**64 - 1, epoch=MAX, incarnation=MAX)
     yield "accusation", "accusation", ACCUSATION

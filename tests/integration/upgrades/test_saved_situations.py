@@ -23,6 +23,8 @@ from test_saved_data import (RELEASES, Said, contains, put_entries, set_clock,  
                              with_clock_at)  # fmt: skip
 
 import situations  # test_saved_data has added its folder to the path
+import situations_1_9
+from journals import peer_path
 from situations import TIMEOUT_S
 
 Load = Callable[..., Tuple[Node, Said]]
@@ -78,6 +80,10 @@ def test_members_that_were_saved_with_a_stop_time_are_contacted(load: Load) -> N
     entries = situations.members_with_stop_time(node)
     assert sorted(situations.REASON.encode() in each.content for each in entries) == [False, True]
     put_entries(node, entries)  # the members' earlier ALIVEs have the same addresses
+    check_members_are_contacted(node, said)
+
+
+def check_members_are_contacted(node: Node, said: Said) -> None:
     with contextlib.ExitStack() as stack:
         members = [stack.enter_context(socket.socket(type=socket.SOCK_DGRAM)) for _ in range(2)]
         for member, address in zip(members, said["members"], strict=True):
@@ -138,3 +144,106 @@ def test_no_loopback_is_still_refused(load: Load) -> None:
     response = asyncio.run(situations.response_to(node, said["request"]))
     del said["refusal"]["error"]
     assert contains(response, said["refusal"]) and response["error"].startswith("address:")
+
+
+# --- What 1.9.0 added ---
+
+since_1_9 = pytest.mark.parametrize(
+    "samples", sorted(path.parts[-3] for path in RELEASES.glob("*/situations/visitors")),
+    indirect=True)  # fmt: skip
+
+
+@since_1_9
+@pytest.mark.usefixtures("own_network")
+def test_replaced_copy_stays_gone_after_its_deletion(load: Load, cluster: Cluster) -> None:
+    node, said = load("replaced_copy", 25 * HOUR_S)
+    with situations.listen_as_server():
+        cluster.add("new", seeds=[node.start()], prefix=node.prefix)
+        wait_until(lambda: said["held"] in node.peers(health="healthy"), TIMEOUT_S, "it returns")
+        assert said["replaced"] not in node.peers()
+
+
+@since_1_9
+@pytest.mark.usefixtures("own_network")
+def test_checked_orphan_returns_after_its_deadline(load: Load) -> None:
+    node, said = load("checked_orphan", 12 * HOUR_S)
+    assert max(situations_1_9.orphan_times(node)) / 1000 < said["stopped_s"] + 12 * HOUR_S
+    with situations.listen_as_server():
+        node.start()
+        wait_until(lambda: said["peer_id"] in node.peers(health="healthy"), TIMEOUT_S, "it returns")
+
+
+@since_1_9
+@pytest.mark.usefixtures("own_network")
+def test_checkpoints_without_statements_give_the_stop_time(load: Load, cluster: Cluster) -> None:
+    node, said = load("only_checkpoints", HOUR_S)
+    new = cluster.add("new", seeds=[node.start()], prefix=node.prefix)
+    wait_until((new.data / "snapshot").exists, TIMEOUT_S, "there is a snapshot")
+    wait_until(lambda: situations.members_with_stop_time(new), TIMEOUT_S, "it is announced")
+    alive = situations.members_with_stop_time(new)[0].content
+    assert int.from_bytes(alive[-8:], "big") == said["stopped_ms"]
+
+
+@since_1_9
+@pytest.mark.usefixtures("own_network")
+def test_ephemeral_member_and_one_without_a_stop_time_are_contacted(load: Load) -> None:
+    node, said = load("new_members")
+    put_entries(node, situations_1_9.members_with_new_endings(node))
+    check_members_are_contacted(node, said)
+
+
+def inherits_maintenance(node: Node, peer_id: str, archetype: str) -> bool:
+    node.register(peer_id, [archetype]).raise_for_status()
+    return bool(node.get(peer_path(peer_id)).json().get("maintenance"))
+
+
+@since_1_9
+@pytest.mark.parametrize("minutes, inherits", [(8, True), (11, False)])
+def test_saved_decisions_last_ten_minutes(load: Load, minutes: int, inherits: bool) -> None:
+    node, said = load("decisions", minutes * 60)
+    node.start().wait_converged()
+    for peer_id in said["with_owner"], said["set_aside"]:
+        assert inherits_maintenance(node, peer_id, said["owner"]) == inherits, peer_id
+
+
+@since_1_9
+@pytest.mark.usefixtures("own_network")
+@pytest.mark.parametrize("hours, inherits", [(23, True), (25, False)])
+def test_reissued_end_lasts_for_the_rest_of_its_day(load: Load, hours: int, inherits: bool) -> None:
+    node, said = load("reissued_end", hours * HOUR_S)
+    node.start().wait_converged(TIMEOUT_S)
+    assert inherits_maintenance(node, said["peer_id"], "web") == inherits
+
+
+@since_1_9
+def test_public_tokens_and_a_visitors_lease_still_apply(load: Load, cluster: Cluster) -> None:
+    node, said = load("visitors")
+    node.options = situations_1_9.public_options(cluster, said["config"])
+    node.start().session.headers["X-Api-Key"] = said["tokens"]["admin"]
+    node.wait_converged()
+
+    def register(peer_id: str, address: str, token: str = "page") -> int:
+        headers = {"X-Api-Key": said["tokens"][token], "X-Forwarded-For": address}
+        return node.post("/register", {"peer_id": peer_id, "port": 0}, headers=headers).status_code
+
+    listed = {each["id"]: each for each in node.get("/v1/tokens").json()["tokens"]}
+    assert all(contains(listed[each["id"]], each) for each in said["listed"]), listed
+    assert register("new", "203.0.113.1", "revoked") == 401
+    assert register(said["peer_id"], "203.0.113.1") == 401
+    assert register(said["peer_id"], said["address"]) == 200
+    assert [register(name, "203.0.113.1") for name in "abc"] == [200, 200, 429]
+    assert node.get("/v1/members").json()["members"][0]["ephemeral"] is True
+
+
+@since_1_9
+@pytest.mark.uses_addons
+@pytest.mark.usefixtures("own_network")
+def test_saved_compose_names_give_the_same_tags(load: Load, cluster: Cluster) -> None:
+    node, said = load("compose_container")
+    node.options += situations_1_9.config_options(cluster, said["config"])
+    with socket.create_server((LOOPBACK, said["port"])):
+        node.start().wait_converged()
+        wait_until(lambda: node.peers(health="healthy"), TIMEOUT_S, "it is restored")
+        assert [peer["metadata"] for peer in node.peers().values()] == [said["metadata"]]
+        (instance,) = node.get("/v1/catalog/service/web").json()
+    assert set(said["tags"]) <= set(instance["ServiceTags"])
