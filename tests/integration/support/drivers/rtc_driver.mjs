@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: Apache-2.0
+/* rtc_driver.mjs - runs the commands of rtc_peers.py in a page; rtc_driver.py has the same ones */
+
+const RETRY_MS = 50;
+const AsyncFunction = (async () => {}).constructor;
+
+/** By peer ID: its `client`, its `channels`, and what the application has `seen` of each. */
+const peers = {};
+const uncaught = [];
+addEventListener('error', ({ message }) => uncaught.push(message));
+addEventListener('unhandledrejection', ({ reason }) => uncaught.push(describe(reason).error));
+
+const pause = () => new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+const describe = (error) => ({ error: `${error}\n${error?.stack}`, code: error?.code });
+
+/* The signalling messages, without most of their SDP, for the report of a failed test. */
+const trace = [];
+function record(direction, text) {
+  if (typeof text !== 'string' || !/"rtc"|"error"/.test(text)) return;
+  const brief = text.replace(/v=0[^"]*?(ice-ufrag:[^\\]*)[^"]*/, '$1');
+  trace.push(`${new Date().toISOString()} ${direction} ${brief}`);
+}
+globalThis.WebSocket = class extends WebSocket {
+  constructor(...args) {
+    super(...args);
+    this.addEventListener('message', ({ data }) => record('received', data));
+  }
+
+  send(data) {
+    record('sent', data);
+    super.send(data);
+  }
+};
+
+/** Records a channel's events, and returns its index.
+ * @param {any} peer @param {string} otherId @param {RTCDataChannel} channel */
+function observe(peer, otherId, channel) {
+  const seen = { peer_id: otherId, label: channel.label, texts: [], bytes: 0, tracks: [],
+                 is_closed: false, close_reason: null };
+  channel.addEventListener('message', ({ data }) => {
+    if (typeof data !== 'string') seen.bytes += data.byteLength;
+    else if (data.startsWith('ping ')) channel.send(data.replace('ping', 'pong'));
+    else seen.texts.push(data);
+  });
+  channel.addEventListener('close', () => {
+    seen.is_closed = true;
+    seen.close_reason = channel.closeReason ? describe(channel.closeReason) : null;
+  });
+  channel.connection.addEventListener('track', ({ track }) => seen.tracks.push(track.kind));
+  for (const track of peer.camera?.getTracks() ?? [])
+    channel.connection.addTrack(track, peer.camera);
+  peer.seen.push(seen);
+  return peer.channels.push(channel) - 1;
+}
+
+const commands = {
+  async create(peerId, endpoints, apiKey) {
+    const { DiscoveryClient } = await import('/clients/web/aurora.js');
+    const client = await DiscoveryClient.create(
+      { peerId, endpoints, address: 'browser', apiKey: apiKey ?? undefined });
+    const peer = peers[peerId] = { client, channels: [], seen: [], incoming: [] };
+    client.on('connection',
+              (event) => peer.incoming.push(observe(peer, event.peerId, event.channel)));
+    await client.startHeartbeat();
+  },
+
+  async connect(id, otherId, timeoutS, options) {
+    const peer = peers[id];
+    const channel = await peer.client.connect(otherId, { timeout: timeoutS * 1000, ...options });
+    return observe(peer, otherId, channel);
+  },
+
+  async accept(id) {
+    while (peers[id].incoming.length === 0) await pause();
+    return peers[id].incoming.shift();
+  },
+
+  send_message: (id, otherId, data) => peers[id].client.send(otherId, data),
+  channels: (id) => peers[id].seen.map((seen, index) => (
+    { ...seen, connection: peers[id].channels[index].connection.connectionState })),
+  send: (id, index, text) => peers[id].channels[index].send(text),
+  close_channel: (id, index) => peers[id].channels[index].close(),
+
+  async close(id) {
+    clearInterval(peers[id].painter);
+    for (const track of peers[id].camera?.getTracks() ?? []) track.stop();
+    await peers[id].audio?.close();
+    await peers[id].client.close();
+  },
+
+  /* The next two are single commands, because a pause between their steps would hide faults. */
+
+  async send_and_close(id, index, count, bytes) {
+    const channel = peers[id].channels[index];
+    for (let i = 0; i < count; i++) channel.send(new Uint8Array(bytes));
+    channel.close();
+    await peers[id].client.close();
+  },
+
+  async request_on_new_channels(id, otherId, timeoutS, texts) {
+    const replies = [];
+    for (const text of texts) {
+      const channel = await peers[id].client.connect(otherId, { timeout: timeoutS * 1000 });
+      replies.push(await new Promise((resolve, reject) => {
+        channel.onmessage = ({ data }) => resolve(data);
+        channel.onclose = () => reject(new Error(`no reply to ${text}: ${channel.closeReason}`));
+        channel.send(text);
+      }));
+      channel.close();
+    }
+    return replies;
+  },
+
+  /* --- Only in browsers ---------------------------------------------------------------------- */
+
+  evaluate: (body) => new AsyncFunction('peers', body)(peers),
+  take_report: () => ({ uncaught: uncaught.splice(0), trace: trace.splice(0) }),
+
+  /* The peer will add audio and video as soon as a channel opens. Avoids getUserMedia(), whose
+   * permission would change the ICE candidates of all peers in the page. */
+  enable_camera(id) {
+    const peer = peers[id];
+    const canvas = Object.assign(document.createElement('canvas'), { width: 160, height: 120 });
+    const context = canvas.getContext('2d');
+    peer.painter = setInterval(() => context.fillRect(0, 0, 10, 10), 200);
+    peer.audio = new AudioContext();
+    peer.camera = new MediaStream([...peer.audio.createMediaStreamDestination().stream.getTracks(),
+                                   ...canvas.captureStream().getTracks()]);
+  },
+
+  async stats(id, index) {
+    const { connection } = peers[id].channels[index];
+    if (connection.signalingState === 'closed') return [];
+    return [...(await connection.getStats()).values()];
+  },
+};
+
+/** @param {string} path @param {RequestInit} [options] */
+async function request(path, options) {
+  for (;; await pause()) {
+    try {
+      return await (await fetch(path, options)).json();
+    } catch { /* a change of network has aborted the request */ }
+  }
+}
+
+/** @param {number} number @param {{name: string, args: any[]}} command */
+async function execute(number, { name, args }) {
+  const attempt = async () => ({ value: await commands[name](...args) ?? null });
+  const body = JSON.stringify(await attempt().catch(describe));
+  await request(`/results/${number}`, { method: 'POST', body });
+}
+
+for (let number = 0; ;) {
+  const command = await request(`/commands/${number}`);
+  if (command) execute(number++, command);
+}

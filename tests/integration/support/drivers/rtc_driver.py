@@ -1,0 +1,137 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs the commands of rtc_peers.py with the Python client. rtc_driver.mjs has the same ones.
+
+Usage: rtc_driver.py URL
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import sys
+import traceback
+import urllib.request
+from typing import Any
+
+import aiortc  # noqa: F401 (a later import would block the event loop during the first call)
+
+from aurora_p2p import AsyncAuroraP2PClient
+
+peers: dict[str, Peer] = {}
+tasks: set[asyncio.Task[None]] = set()  # the event loop keeps only weak references
+
+
+def spawn(coroutine: Any) -> None:
+    task = asyncio.create_task(coroutine)
+    tasks.add(task)
+    task.add_done_callback(tasks.discard)
+
+
+def describe(error: BaseException) -> dict[str, Any]:
+    text = "".join(traceback.format_exception(error))
+    return {"error": text, "code": getattr(error, "code", None)}
+
+
+class Peer:
+    """The public methods are the commands."""
+
+    def __init__(self, client: AsyncAuroraP2PClient) -> None:
+        self._client = client
+        self._channels: list[Any] = []
+        self._seen: list[dict[str, Any]] = []
+        self._incoming: asyncio.Queue[int] = asyncio.Queue()
+        client.on("connection", lambda channel: self._incoming.put_nowait(self._observe(channel)))
+
+    def _observe(self, channel: Any) -> int:
+        seen = {"peer_id": channel.peer_id, "label": channel.label, "texts": [], "bytes": 0,
+                "is_closed": False, "close_reason": None}  # fmt: skip
+
+        async def read() -> None:
+            async for data in channel:
+                if isinstance(data, bytes):
+                    seen["bytes"] += len(data)
+                elif data.startswith("ping "):
+                    await channel.send(data.replace("ping", "pong", 1))
+                else:
+                    seen["texts"].append(data)
+            reason = getattr(channel, "close_reason", None)  # 1.9.0 has none
+            seen.update(is_closed=True, close_reason=reason and describe(reason))
+
+        spawn(read())
+        self._channels.append(channel)
+        self._seen.append(seen)
+        return len(self._seen) - 1
+
+    async def connect(self, other_id: str, timeout_s: float, options: dict[str, Any]) -> int:
+        return self._observe(await self._client.connect(other_id, timeout_s, **options))
+
+    async def accept(self) -> int:
+        return await self._incoming.get()
+
+    async def send_message(self, other_id: str, data: Any) -> None:
+        await self._client.send(other_id, data)
+
+    async def channels(self) -> list[dict[str, Any]]:
+        return self._seen
+
+    async def send(self, index: int, text: str) -> None:
+        await self._channels[index].send(text)
+
+    async def close_channel(self, index: int) -> None:
+        self._channels[index].close()
+
+    async def close(self) -> None:
+        await self._client.close()
+
+    async def send_and_close(self, index: int, count: int, size: int) -> None:
+        for _ in range(count):
+            await self._channels[index].send(bytes(size))
+        self._channels[index].close()
+        await self.close()
+
+    async def request_on_new_channels(
+        self, other_id: str, timeout_s: float, texts: list[str]
+    ) -> list[str | bytes]:
+        replies = []
+        for text in texts:
+            channel = await self._client.connect(other_id, timeout_s)
+            await channel.send(text)
+            replies.append(await channel.receive())
+            channel.close()
+        return replies
+
+
+async def create(peer_id: str, endpoints: list[str], api_key: str | None) -> None:
+    client = AsyncAuroraP2PClient(endpoints, peer_id, 0, api_key=api_key)
+    peers[peer_id] = Peer(client)
+    await client.__aenter__()
+
+
+async def dispatch(name: str, args: list[Any]) -> Any:
+    if name == "create":
+        return await create(*args)
+    return await getattr(peers[args[0]], name)(*args[1:])
+
+
+def request(path: str, body: bytes | None = None) -> Any:
+    with urllib.request.urlopen(sys.argv[1] + path, body) as response:
+        return json.load(response)
+
+
+async def execute(number: int, command: dict[str, Any]) -> None:
+    try:
+        result = {"value": await dispatch(**command)}
+    except Exception as error:
+        result = describe(error)
+    await asyncio.to_thread(request, f"results/{number}", json.dumps(result).encode())
+
+
+async def main() -> None:
+    number = 0
+    while True:
+        if command := await asyncio.to_thread(request, f"commands/{number}"):
+            spawn(execute(number, command))
+            number += 1
+
+
+asyncio.run(main())

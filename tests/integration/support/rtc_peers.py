@@ -1,0 +1,280 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Real WebRTC peers in Chromium, Firefox and Python (aiortc), with one interface.
+
+    with host.entered():
+        firefox = Runtime("firefox", folder)
+    anna = firefox.peer("anna", [node.url("")])
+    anna.connect("ben").ping()
+
+A runtime is a browser with one page, or a Python process, and holds any number of peers. It stays
+in the network namespace of the thread that creates it, which should have no route to the outside:
+browsers contact their vendors, and WebRTC tries every address. Clients are loaded from their
+sources, so they need no build. drivers/rtc_driver.mjs and rtc_driver.py implement the commands.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import http.server
+import itertools
+import json
+import os
+import shutil
+import signal
+import socketserver
+import subprocess
+import sys
+import threading
+from pathlib import Path
+from typing import Any, Callable, Sequence
+
+import pytest
+
+from harness import run, wait_until
+from pages import headless_chromium
+from releases import ROOT, TODAY, Release
+
+TIMEOUT_S = 120  # only ends tests that hang, so it allows for a saturated machine
+DRIVERS = "tests/integration/support/drivers"
+PAGE = f'<!doctype html><script type="module" src="/{DRIVERS}/rtc_driver.mjs"></script>'
+CHROMIUM_FLAGS = [
+    "--headless", "--no-sandbox", "--no-first-run", "--no-proxy-server", "--disable-gpu",
+    "--disable-dev-shm-usage", "--disable-background-networking", "--disable-component-update",
+    "--remote-debugging-port=0",  # without it, a headless browser may exit after loading its page
+]  # fmt: skip
+# These save CPU time and keep dialogues away from the page. WebRTC keeps its defaults.
+FIREFOX_SETTINGS = {
+    "browser.aboutwelcome.enabled": False,
+    "browser.newtabpage.enabled": False,
+    "browser.preonboarding.enabled": False,
+    "datareporting.policy.dataSubmissionEnabled": False,
+    "dom.ipc.processPrelaunch.enabled": False,
+    "network.captive-portal-service.enabled": False,
+    "network.connectivity-service.enabled": False,
+    "network.proxy.type": 0,
+    "termsofuse.bypassNotification": True,
+}
+
+
+class PeerError(Exception):
+    """A command has thrown an error. `code` is that of an AuroraError."""
+
+    def __init__(self, message: str, code: str | None = None) -> None:
+        super().__init__(f"{message} (code: {code})")
+        self.code = code
+
+
+class CommandServer(socketserver.ThreadingTCPServer):
+    """Serves a driver its numbered commands, and the repository's files. Both GET /commands/N and
+    POST /results/N can be repeated, since browsers abort all requests when the network changes."""
+
+    daemon_threads = True
+    request_queue_size = 64
+
+    def __init__(self, client_root: Path) -> None:
+        super().__init__(("127.0.0.1", 0), CommandHandler)
+        self.client_root = client_root
+        self.commands: list[dict[str, Any]] = []
+        self.results: dict[int, dict[str, Any]] = {}
+        self.changed = threading.Condition()
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+
+class CommandHandler(http.server.SimpleHTTPRequestHandler):
+    server: CommandServer
+    extensions_map = {".js": "text/javascript", ".mjs": "text/javascript"}
+
+    def log_message(self, *_: Any) -> None:
+        pass
+
+    def handle(self) -> None:
+        with contextlib.suppress(ConnectionError):
+            super().handle()
+
+    def reply(self, text: str, content_type: str = "application/json") -> None:
+        self.send_response(200)
+        self.send_header("Content-Type", content_type)
+        self.send_header("Cache-Control", "no-store")
+        self.end_headers()
+        self.wfile.write(text.encode())
+
+    def do_GET(self) -> None:
+        server = self.server
+        if self.path == "/":
+            self.reply(PAGE, "text/html")
+        elif self.path.startswith("/commands/"):
+            number = int(Path(self.path).name)
+            with server.changed:
+                exists = server.changed.wait_for(lambda: number < len(server.commands), 5)
+            self.reply(json.dumps(server.commands[number] if exists else None))
+        else:
+            self.directory = str(server.client_root if self.path.startswith("/clients/") else ROOT)
+            super().do_GET()
+
+    def do_POST(self) -> None:
+        body = self.rfile.read(int(self.headers["Content-Length"]))
+        self.server.results[int(Path(self.path).name)] = json.loads(body)
+        self.reply("null")
+
+
+def client_root(release: Release, folder: Path) -> Path:
+    """Returns a folder that contains the release's clients/."""
+    if release == TODAY:
+        return ROOT
+    if not (ROOT / ".git").exists():
+        pytest.skip("released clients come from the git history, and this tree has none")
+    run("git", "archive", "-o", folder / "clients.tar", release.commit, "clients", cwd=ROOT)
+    shutil.unpack_archive(folder / "clients.tar", folder)
+    return folder
+
+
+def command_line(kind: str, folder: Path) -> list[str]:
+    if kind == "python":
+        return [sys.executable, "-B", str(ROOT / DRIVERS / "rtc_driver.py")]
+    if kind == "chromium":
+        return [headless_chromium(), *CHROMIUM_FLAGS, f"--user-data-dir={folder}"]
+    assert kind == "firefox", kind
+    program = shutil.which("firefox-esr") or shutil.which("firefox")
+    assert program, "firefox is missing: make packages"
+    with open(folder / "user.js", "a", encoding="utf-8") as settings:
+        for name, value in FIREFOX_SETTINGS.items():
+            print(f'user_pref("{name}", {json.dumps(value)});', file=settings)
+    return [program, "--headless", "--no-remote", "--profile", str(folder)]
+
+
+class Runtime:
+    """`kind` is chromium, firefox or python, and `folder` becomes its home and profile. `prefix`
+    goes before its command line, and `flags` after it. The first command waits for the start."""
+
+    def __init__(self, kind: str, folder: Path, release: Release = TODAY,
+                 prefix: Sequence[str] = (), flags: Sequence[str] = ()) -> None:  # fmt: skip
+        folder.mkdir(parents=True, exist_ok=True)
+        self.kind, self.log_path = kind, folder / "output.log"
+        self.server = CommandServer(client_root(release, folder))
+        url = f"http://127.0.0.1:{self.server.server_address[1]}/"
+        variables = {"PATH": os.environ["PATH"], "HOME": str(folder),
+                     "PYTHONPATH": str(self.server.client_root / "clients/python")}  # fmt: skip
+        # The runtime has its own session, so tests/run could not kill it after an interruption.
+        command = [*prefix, "setpriv", "--pdeathsig", "KILL", *command_line(kind, folder)]
+        with open(self.log_path, "wb") as log:
+            self.process = subprocess.Popen([*command, *flags, url], env=variables, stdout=log,
+                                            stderr=log, start_new_session=True)  # fmt: skip
+
+    def start(self, name: str, *arguments: Any) -> Callable[[], Any]:
+        """Starts one of the driver's commands. Returns a function that waits for its result."""
+        with self.server.changed:
+            self.server.commands.append({"name": name, "args": arguments})
+            self.server.changed.notify_all()
+            return functools.partial(self._result, len(self.server.commands) - 1)
+
+    def _result(self, number: int) -> Any:
+        def arrived() -> dict[str, Any] | None:
+            assert self.process.poll() is None, f"{self.kind} has exited:\n{self.log()}"
+            return self.server.results.get(number)
+
+        result, _ = wait_until(arrived, TIMEOUT_S, f"{self.kind}: {self.server.commands[number]}")
+        if "error" in result:
+            raise PeerError(f"{self.kind}: {result['error']}", result.get("code"))
+        return result["value"]
+
+    def call(self, name: str, *arguments: Any) -> Any:
+        return self.start(name, *arguments)()
+
+    def evaluate(self, body: str) -> Any:
+        """Runs the body of an async function in a browser's page. It can use the driver's `peers`,
+        and import any of the repository's modules, by a path like '/tests/web/...'."""
+        return self.call("evaluate", body)
+
+    def peer(self, peer_id: str, endpoints: Sequence[str], api_key: str | None = None) -> Peer:
+        """Returns a peer that is registered, and accepts calls."""
+        self.call("create", peer_id, list(endpoints), api_key)
+        self.call("send_message", peer_id, peer_id, "ready")  # waits until its WebSocket is open
+        return Peer(self, peer_id)
+
+    def log(self) -> str:
+        return self.log_path.read_text(errors="replace")
+
+    def freeze(self) -> None:
+        os.killpg(self.process.pid, signal.SIGSTOP)
+
+    def thaw(self) -> None:
+        os.killpg(self.process.pid, signal.SIGCONT)
+
+    def close(self) -> None:
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(self.process.pid, signal.SIGKILL)
+        self.process.wait()
+        self.server.shutdown()
+        self.server.server_close()
+
+
+class Peer:
+    """A client. On each of its channels, it replies to "ping X" with "pong X"."""
+
+    def __init__(self, runtime: Runtime, peer_id: str) -> None:
+        self.runtime, self.id = runtime, peer_id
+
+    def call(self, name: str, *arguments: Any) -> Any:
+        return self.runtime.call(name, self.id, *arguments)
+
+    def start_connect(self, peer_id: str, timeout_s: float = TIMEOUT_S - 20,
+                      **options: Any) -> Callable[[], Channel]:  # fmt: skip
+        """Returns a function that waits for the channel. `options` go to connect() as they are."""
+        index = self.runtime.start("connect", self.id, peer_id, timeout_s, options)
+        return lambda: Channel(self, index())
+
+    def connect(self, peer_id: str, **options: Any) -> Channel:
+        return self.start_connect(peer_id, **options)()
+
+    def accept(self) -> Channel:
+        """Waits for the channel of the next `connection` event."""
+        return Channel(self, self.call("accept"))
+
+    def close(self) -> None:
+        self.call("close")
+
+
+class Channel:
+    """One end of a data channel."""
+
+    _ping_numbers = itertools.count()
+
+    def __init__(self, peer: Peer, index: int) -> None:
+        self.peer, self.index = peer, index
+
+    def call(self, name: str, *arguments: Any) -> Any:
+        return self.peer.call(name, self.index, *arguments)
+
+    def state(self) -> dict[str, Any]:
+        """Returns what the application has seen: `peer_id`, `label`, the received `texts`, the
+        number of binary `bytes`, `is_closed`, and `close_reason` (None, or `code` and `error`).
+        Browsers add the kinds of the received `tracks`, and the `connection`'s state."""
+        return self.peer.call("channels")[self.index]
+
+    def wait_for(self, condition: Callable[[dict[str, Any]], Any], what: str) -> dict[str, Any]:
+        """Returns the first state that meets the condition. Fails if the channel closes before."""
+
+        def reached() -> dict[str, Any] | None:
+            state = self.state()
+            if condition(state):
+                return state
+            assert not state["is_closed"], f"{self.peer.id}: closed before {what}: {state}"
+            return None
+
+        return wait_until(reached, TIMEOUT_S, f"{self.peer.id}: {what}")[0]
+
+    def wait_closed(self) -> dict[str, Any]:
+        return self.wait_for(lambda state: state["is_closed"], "the channel closes")
+
+    def send(self, text: str) -> None:
+        self.call("send", text)
+
+    def ping(self) -> None:
+        """Checks that the channel carries data in both directions."""
+        number = next(self._ping_numbers)
+        self.send(f"ping {number}")
+        self.wait_for(lambda state: f"pong {number}" in state["texts"], "the reply arrives")
+
+    def close(self) -> None:
+        self.call("close_channel")
