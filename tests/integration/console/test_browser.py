@@ -100,9 +100,6 @@ def calm(tmp_path_factory):
         "a_printed_view_has_all_of_its_text",
         "forced_colours_show_the_focus_and_the_current_view",
         "who_wants_no_movement_gets_none",
-        "pages_that_call_each_other_at_once_get_one_connection",
-        "pages_that_change_their_network_find_another_way",
-        "the_caller_and_the_called_page_can_add_video",
         "a_page_lets_people_talk_and_send_a_tensor",
         "who_cannot_be_talked_to_is_told_why",
         "eight_tabs_of_one_browser_stay_registered",
@@ -114,6 +111,18 @@ def calm(tmp_path_factory):
     ],
 )
 def test_calm(browser, calm, scenario):
+    browser.run(scenario, calm)
+
+
+@pytest.mark.parametrize(
+    "scenario",
+    [
+        "pages_that_call_each_other_at_once_get_one_connection",
+        "pages_that_change_their_network_find_another_way",
+        "the_caller_and_the_called_page_can_add_video",
+    ],
+)
+def test_calls(browser, calm, scenario):
     browser.run(scenario, calm)
 
 

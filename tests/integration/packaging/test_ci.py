@@ -119,6 +119,24 @@ def test_changed_file_selects_its_tests(repository, path, expected):
     assert selected(repository) == expected
 
 
+@pytest.mark.parametrize("path", [
+    *(f"web/{name}.js" for name in ("rtc", "calls", "negotiation", "ice_servers")),
+    *(f"python/aurora_p2p/{name}.py" for name in ("call", "channel", "ice_servers")),
+])
+def test_webrtc_code_selects_only_subjects_that_make_calls(repository, path):
+    write(repository / "clients" / path)
+    assert set(selected(repository)) - {"console", "signalling"} == {"calls", "clients", "docs"}
+
+
+@pytest.mark.parametrize("path", [
+    "docs/start/public-site.md", "addons/signalling/ice.c", "addons/messaging/send.c",
+    "node/adapters/stun/stun.c", "tools/setup/setup.c", "packaging/install",
+])
+def test_what_the_public_site_uses_selects_its_tests(repository, path):
+    write(repository / path)
+    assert "docs" in selected(repository)
+
+
 def test_moved_file_selects_the_tests_of_both_folders(repository):
     git(repository, "mv", "monitoring", "deploy")
     git(repository, "commit", "-m", "move")
