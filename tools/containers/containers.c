@@ -103,6 +103,8 @@ const struct command command_containers = {
         "                        the lowest published port)\n"
         "  aurora.port.NAME=N    a further port, which becomes port_NAME in the metadata\n"
         "  aurora.check=PATH     an HTTP health check (default: the port must be open)\n"
+        "  aurora.check-failures=N\n"
+        "                        consecutive failed checks that make it unhealthy (default: 1)\n"
         "  aurora.weight=N       its share of the traffic, from 1 to 1000\n"
         "\n"
         "  sudo systemctl enable --now aurora-containers   # runs this command as a service",

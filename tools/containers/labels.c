@@ -9,6 +9,7 @@
 #include "base/digits.h"
 #include "base/input.h"
 #include "gossip/base/limits.h"
+#include "tools/client/command.h"
 #include "tools/client/json_text.h"
 #include "tools/containers/binding.h"
 #include "tools/containers/spelling.h"
@@ -513,16 +514,16 @@ static json_t *labels_archetypes(const struct conversion *c)
     return json_incref(archetypes);
 }
 
-static json_int_t labels_weight(const struct conversion *c)
+/* Returns the value of a label that is a number from 1 to `max`, or else the default of 1. */
+static json_int_t labels_number(const struct conversion *c, const char *label, unsigned max)
 {
-    const char *text = label_find(c->labels, "aurora.weight");
-    uint64_t weight = 1;
+    const char *text = label_find(c->labels, label);
+    uint64_t number = 1;
 
-    if (text == NULL ||
-        (digits_read(input_trim(span_of_text(text)), PEER_WEIGHT_MAX, &weight) && weight > 0))
-        return (json_int_t)weight;
-    labels_warn(c, "label aurora.weight is ignored: \"%s\" is not a whole number from 1 to %d",
-                text, PEER_WEIGHT_MAX);
+    if (text == NULL || (digits_read(input_trim(span_of_text(text)), max, &number) && number > 0))
+        return (json_int_t)number;
+    labels_warn(c, "label %s is ignored: \"%s\" is not a whole number from 1 to %u", label, text,
+                max);
     return 1;
 }
 
@@ -530,12 +531,15 @@ static json_int_t labels_weight(const struct conversion *c)
 static json_t *labels_check(const struct conversion *c)
 {
     const char *path = label_find(c->labels, "aurora.check");
+    json_int_t failures = labels_number(c, "aurora.check-failures", CHECK_THRESHOLD_MAX);
+    json_t *check =
+        failures > 1 ? json_pack("{s:I}", "failure_threshold", failures) : json_object();
 
     if (path != NULL && path[0] == '/' && strchr(path, ' ') == NULL)
-        return json_pack("{s:s}", "path", path);
-    if (path != NULL && strcmp(path, "tcp") != 0)
+        json_object_set_new(check, "path", json_string(path));
+    else if (path != NULL && strcmp(path, "tcp") != 0)
         labels_warn(c, "label aurora.check is ignored: \"%s\" is not a path such as /health", path);
-    return json_object();
+    return check;
 }
 
 /* Health is the engine's. Returns NULL for a container that is starting, and so is not listed. */
@@ -573,7 +577,8 @@ json_t *labels_registration(const json_t *container, const json_t *owner, const 
                                   json_sprintf("%s-%s", host, labels_container_name(container)),
                                   "archetypes", archetypes, "address", binding.address, "port",
                                   (json_int_t)binding.port, "ttl_seconds", LABELS_TTL_S);
-    json_object_set_new(body, "weight", json_integer(labels_weight(&c)));
+    json_object_set_new(body, "weight",
+                        json_integer(labels_number(&c, "aurora.weight", PEER_WEIGHT_MAX)));
     json_object_set_new(body, "check", labels_check(&c));
     json_t *metadata = labels_metadata(&c, host);
     json_auto_t *routing = is_routed ? labels_for_traefik(&c) : NULL;

@@ -17,7 +17,7 @@ static const struct {
     const char *after;
     const char *const *words;
 } vocabulary[] = {
-    {"aurora.", WORDS("service", "port", "check", "weight")},
+    {"aurora.", WORDS("service", "port", "check", "check-failures", "weight")},
     {"traefik.",
      WORDS("enable", "http", "tcp", "udp", "tls", "tags", "docker", "swarm", "consulcatalog")},
     {"traefik.http.", WORDS("routers", "services", "middlewares", "serverstransports")},

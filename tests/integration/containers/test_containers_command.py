@@ -509,3 +509,17 @@ def test_500_containers_need_little_memory_and_no_request_each(
     assert engine.inspections() - before <= 2
     assert len(command.lines("is registered")) == 501
     assert command.peak_memory_mb() < 20
+
+
+def test_label_sets_how_many_checks_may_fail(node: Node, engine: MockEngine, start: Start) -> None:
+    """The mock's ports accept connections, but never respond."""
+    label, invalid = "aurora.check-failures", ["0", "101", "many"]
+    command = start(node)
+    for value in "100", *invalid:
+        engine.run(value, {**WEB, "aurora.check": "/health", label: value})
+    wait_listed(node, "100", *invalid)
+    engine.run("default", {**WEB, "aurora.check": "/health"})
+    for name in "default", *invalid:
+        wait_peer(node, name, health="unhealthy")
+    assert peers(node)["n0-100"]["health"] != "unhealthy"
+    assert len(command.lines("warning")) == len(command.lines(label, "1 to 100")) == len(invalid)
