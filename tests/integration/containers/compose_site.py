@@ -35,11 +35,13 @@ def traefik_options() -> list[str]:
             *re.findall(r"--providers\.\S+", text.replace("10.0.0.1", "127.0.0.1"))]  # fmt: skip
 
 
-def compose_file(host: Host, image: str = "web", rule: str = RULE, drains: bool = True) -> str:
+def compose_file(host: Host, image: str = "web", rule: str = RULE, drains: bool = True,
+                 label: str = "") -> str:  # fmt: skip
     """The guide's service, at ports that the engine chooses, so that it can be scaled."""
     text = example("labelled-service").replace("10.0.0.2:8081:", f"{host.address}::")
     assert RULE in text and "image: shop" in text and "stop_signal" in text
     text = text.replace(RULE, rule).replace("image: shop", f"image: {image}")
+    text = text.replace("labels:", f"labels:\n      {label}")
     return text if drains else re.sub(r".*stop_signal.*\n", "", text)
 
 

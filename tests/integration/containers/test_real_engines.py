@@ -8,8 +8,7 @@ from typing import Iterator
 import pytest
 
 import port_reuse
-from compose_site import (OPERATIONS, RULE, TIMEOUT_S, Load, Site, compose_site, request,
-                          undrained_rounds)  # fmt: skip
+from compose_site import OPERATIONS, RULE, TIMEOUT_S, Load, Site, compose_site, request
 from docker_hosts import BUILD, Lab, copy_program
 from harness import wait_until
 from manual import example
@@ -152,10 +151,16 @@ def test_other_kinds_of_networks(site: Site) -> None:
         assert request("local")[0] != 200
 
 
-def test_without_the_drain_fewer_requests_fail_than_with_the_docker_provider(site: Site) -> None:
-    site.start_rival()
-    (ours, theirs), _ = undrained_rounds(site, 3)
-    assert ours.counts()[0] < theirs.counts()[0], (ours.failures(), theirs.failures())
+def test_without_the_drain_a_stop_is_no_loss_and_the_route_stays(site: Site) -> None:
+    """On a busy machine, Busybox's short listen queue overflows, and a check times out. With the
+    label, only the engine's reports move the traffic. `bench-containers` counts failed requests."""
+    changes = {"drains": False, "label": "aurora.check-failures: 100"}
+    site.reset((1, 0), **changes)
+    with Load(site.h2) as load:
+        for count in 2, 1, 2, 1:
+            site.deploy(site.h1, count, **changes)
+            load.wait_served_by(site.running())
+    assert 404 not in load.failures() and not site.losses()
 
 
 def test_the_static_program_reaches_the_engine(site: Site) -> None:
