@@ -33,6 +33,7 @@ static struct guard_router guard_read(const struct labels *labels, const struct 
         else if (labels_field_begins(one, "tls.options") ||
                  labels_field_begins(one, "rulesyntax") || labels_field_begins(one, "parentrefs"))
             router.context += fnv64_add(FNV64_START, one->value);
+        router.has_parent |= labels_field_begins(one, "parentrefs");
         router.has_tls |= labels_field_begins(one, "tls") &&
                           !ascii_equal_nocase(one->value, span_of_text("false"));
         if (!reference_next(one, &(size_t){0}, &to))

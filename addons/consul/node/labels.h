@@ -32,10 +32,11 @@ struct label {
 };
 
 struct labels {
-    bool has_traefik;  /* some are for Traefik */
-    bool is_routed;    /* some are for Traefik, and traefik.enable is not false */
-    bool has_provider; /* a value may refer to a name such as auth@docker */
-    bool has_renamed;  /* see label.is_renamed */
+    bool has_traefik;   /* some are for Traefik */
+    bool is_routed;     /* some are for Traefik, and traefik.enable is not false */
+    bool has_provider;  /* a value may refer to a name such as auth@docker */
+    bool has_renamed;   /* see label.is_renamed */
+    bool has_guard_gap; /* guards may not refuse a lost router's requests; set by overlap_check */
     /* From the metadata of `aurora containers`, or empty. Only labels_read_with_names sets them. */
     struct span container, compose_project, compose_service;
     size_t count;

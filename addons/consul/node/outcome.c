@@ -16,7 +16,7 @@ static uint64_t outcome_add_guards(uint64_t hash, const struct container *contai
 static uint64_t outcome_of_labels(const struct routing *routing, const struct container *container)
 {
     const struct labels *labels = container->labels;
-    uint64_t hash = FNV64_START;
+    uint64_t hash = fnv64_add(FNV64_START, span_of(&labels->has_guard_gap, sizeof(bool)));
     struct reference reference;
 
     for (size_t i = 0; labels->has_renamed && i < labels->count; i++)

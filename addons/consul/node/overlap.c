@@ -44,18 +44,40 @@ static struct span overlap_take(struct span *rest, uint8_t separator)
     return span_of(text + begin, end - begin);
 }
 
-/* Takes one alternative of a rule, and returns the one host name that it needs, or nothing. */
-static struct span overlap_take_host(struct span *rule)
+/* Takes one alternative of a rule, and returns the one plain value that it needs for this matcher,
+ * or nothing. */
+static struct span overlap_take_value(struct span *rule, const char *wanted,
+                                      bool is_plain(struct span))
 {
     for (struct span terms = overlap_take(rule, '|'); terms.len > 0;) {
         struct span term = overlap_take(&terms, '&');
-        struct span matcher = take_until(&term, '`'), host = take_until(&term, '`');
+        struct span matcher = take_until(&term, '`'), value = take_until(&term, '`');
 
-        if (span_equal(matcher, span_of_text("Host(")) && term.len == 1 &&
-            memchr(host.data, '*', host.len) == NULL)
-            return host;
+        if (span_equal(matcher, span_of_text(wanted)) && term.len == 1 && is_plain(value))
+            return value;
     }
     return span_of("", 0);
+}
+
+static bool overlap_is_plain_host(struct span host)
+{
+    return memchr(host.data, '*', host.len) == NULL;
+}
+
+/* Traefik 2 reads braces as a pattern, and releases differ in how they decode percent signs. */
+static bool overlap_is_plain_path(struct span path)
+{
+    return memchr(path.data, '{', path.len) == NULL && memchr(path.data, '%', path.len) == NULL;
+}
+
+static struct span overlap_take_host(struct span *rule)
+{
+    return overlap_take_value(rule, "Host(", overlap_is_plain_host);
+}
+
+static struct span overlap_take_prefix(struct span *rule)
+{
+    return overlap_take_value(rule, "PathPrefix(", overlap_is_plain_path);
 }
 
 static struct span overlap_take_entry_point(struct span *list)
@@ -80,6 +102,24 @@ static bool overlap_in_lists(struct span left, struct span right, struct span ta
     return overlaps;
 }
 
+/* Two path prefixes match the same request only if one begins with the other. A router with a
+ * parent may see any path, because the parent's middlewares can rewrite it. */
+static bool overlap_in_paths(const struct guard_router *left, const struct guard_router *right)
+{
+    bool overlaps = !left->has_rule || !right->has_rule || left->has_parent || right->has_parent;
+
+    for (struct span rule = left->rule; rule.len > 0 && !overlaps;) {
+        struct span one = overlap_take_prefix(&rule);
+
+        for (struct span rest = right->rule; rest.len > 0 && !overlaps;) {
+            struct span other = overlap_take_prefix(&rest);
+
+            overlaps = memcmp(one.data, other.data, one.len < other.len ? one.len : other.len) == 0;
+        }
+    }
+    return overlaps;
+}
+
 /* A rule that spells out the default rule's host name is at least as long as that rule. */
 static bool overlap_is_below_default(const struct guard_router *router)
 {
@@ -99,6 +139,7 @@ bool overlap_is_below(const struct guard_router *lower, const struct guard_route
     if (!upper->label->is_http) /* Traefik tries TCP routers before HTTP routers */
         return upper->has_rule && (lower->label->is_http || lower->priority < upper->priority);
     return lower->label->is_http && overlap_in_lists(lower->rule, upper->rule, overlap_take_host) &&
+           overlap_in_paths(lower, upper) &&
            (upper->is_estimate ? overlap_is_below_default(lower)
                                : lower->priority < upper->priority);
 }
@@ -199,21 +240,27 @@ static void overlap_add_sidecar(struct routing *routing, uint64_t router, struct
     table_add(&routing->sidecars, router, sidecar);
 }
 
-/* Compares two containers, which may be the same. */
+/* Compares two containers, which may be the same. Traefik's Docker provider may have the lower
+ * router in its original form, so a tie remains even if the catalogue changes or omits it. */
 static void overlap_compare(struct overlap_pass *pass, struct container *back,
                             struct container *front)
 {
-    if (back->definer == NULL)
+    if (back->definer == NULL && front->definer == NULL)
         return;
     struct guard_router *lower, *upper;
     size_t lower_count = guard_plan(back->labels, &lower);
     size_t upper_count = guard_plan(front->labels, &upper);
     for (size_t i = 0; i < lower_count; i++)
-        for (size_t k = 0; k < upper_count && !back->is_unguarded; k++) {
+        for (size_t k = 0; k < upper_count; k++) {
             if ((back == front && !upper[k].has_guard) || !overlap_is_below(&lower[i], &upper[k]))
                 continue;
-            back->is_unguarded =
+            bool is_unguarded =
                 overlap_is_unguarded(&lower[i], &upper[k], back->labels, back == front);
+            front->labels->has_guard_gap |=
+                upper[k].has_guard && (is_unguarded || overlap_ties(&lower[i], &upper[k]));
+            if (back->definer == NULL || back->is_unguarded)
+                continue;
+            back->is_unguarded = is_unguarded;
             if (back->is_unguarded)
                 clash_log_unguarded(back, lower[i].label, front);
             else if (back != front)
@@ -266,12 +313,22 @@ static void overlap_compare_all(struct routing *routing)
     table_free(&pass.sets);
 }
 
+/* Traefik also skips a router whose service lacks a middleware, and it may have no guard. */
+static bool overlap_has_service_middleware(const struct labels *labels)
+{
+    for (const struct label *one = labels->all; one < labels->all + labels->count; one++)
+        if (one->kind == LABEL_SERVICE && labels_field_begins(one, "middlewares"))
+            return true;
+    return false;
+}
+
 void overlap_check(struct routing *routing)
 {
     for (size_t i = 0; i < routing->count; i++) {
         struct container *container = routing->all[i];
 
         container->is_unguarded = false;
+        container->labels->has_guard_gap = overlap_has_service_middleware(container->labels);
         for (size_t k = 0; k < container->labels->count; k++)
             container->labels->all[k].is_update = false;
         if (container->definer == NULL)

@@ -149,3 +149,37 @@ def test_carried_guard_stays_below_the_router_that_is_being_replaced(guided: Nod
     found = labels_of(guided, "p-web")["p-web"]
     (priority,) = (value for key, value in found.items() if key.endswith(".priority"))
     assert len("Host(`a`)") < int(priority) < len(ADMIN)
+
+
+def test_routers_with_separate_path_prefixes_do_not_conflict(guided: Node) -> None:
+    """The routers' priorities are adjacent and their TLS settings differ, so a conflict refuses."""
+    api, ws = "PathPrefix(`/api`)", "PathPrefix(`/ws`)"
+    separate = [ws, f"Host(`a`) && {ws}", f"{ws} || PathPrefix(`/app`)", "PathPrefix(`/API`)",
+                "PathPrefix(`/.well-known/a_1~`)"]  # fmt: skip
+    may_overlap = [api, "PathPrefix(`/a`)", "PathPrefix(`/apis`)", "PathPrefix(``)", f"!{ws}",
+                   f"!(Host(`b`) && {ws})", f"{ws} || Host(`a`)", f"{ws} || {api}",
+                   f"Host(`a`) && ({ws} || {api})", "PathPrefix(`/ws`, `/api`)",
+                   "PathPrefix(`/{name}`)", "PathPrefix(`/%61pi`)", "PathRegexp(`/.pi`)"]
+    for fields, conflicts in [*(({"rule": rule}, False) for rule in separate),
+                              *(({"rule": rule}, True) for rule in may_overlap),
+                              ({"rule": ws, "tls.options": "modern@file"}, False),
+                              ({"rule": ws, "parentRefs": "strip@file"}, True)]:  # fmt: skip
+        for upper, lower in itertools.permutations([{"rule": api}, {**fields, "tls": "true"}]):
+            compose(guided, "p-api", 1, routers(api={**upper, "priority": "6"}))
+            compose(guided, "p-web", 2, routers(web={**lower, "priority": "5"}))
+            assert (labels_of(guided, "p-web")["p-web"] == DISABLED) == conflicts, (upper, lower)
+
+
+def test_missing_middleware_is_defined_only_while_a_router_may_pass_its_guard(guided: Node) -> None:
+    key = "traefik.http.middlewares.auth.ipallowlist.sourcerange"
+    compose(guided, "p-login", 2, routers(
+        admin={"rule": ADMIN, "priority": "10", "middlewares": "auth", "service": "p-web"},
+        side={"rule": "Host(`b`)", "priority": "10"}))  # fmt: skip
+    older_instance(guided, "q-web", "q", routers(taken={"rule": "Host(`c`)"}))
+    for labels, is_defined in [
+        (routers(web={"rule": "Host(`a`)", "priority": "8"}), False),
+        (routers(web={"rule": "Host(`a`)"}), True), (routers(web={"rule": "Host(`b`)"}), False),
+        ({}, True), (routers(taken={"rule": "Host(`a`)"}), True),
+    ]:  # fmt: skip
+        compose(guided, "p-web", 3, labels)
+        assert (key in labels_of(guided, "p-login")["p-login"]) == is_defined, labels

@@ -137,7 +137,7 @@ def test_container_with_two_routers_carries_the_middlewares_that_it_uses(guided:
     container(guided, "a", "shop", 1, own)
     container(guided, "b", "chain", 2, {key: "auth,all"})
     added = set(labels_of(guided, "shop")["a"]) - {*ENABLED, *own}
-    assert added == {key, "traefik.http.middlewares.auth.ipallowlist.sourcerange"}
+    assert added == {key}
     container(guided, "c", "login", 3, {USERS: "ada"})
     assert labels_of(guided, "shop")["a"] == {**ENABLED, **own, key: "auth,all", USERS: "ada"}
 

@@ -18,12 +18,13 @@ import pytest
 from harness import run, wait_until
 from manual import example
 from own_network import own_network  # noqa: F401  (fixture)
-from stacks import (DOCKER_LABELS, ENTRY_POINTS, FORBIDDEN, Request, Result, Stacks, guide_options,
-                    predict)  # fmt: skip
+from stacks import (DOCKER_LABELS, ENTRY_POINTS, FORBIDDEN, Labels, Request, Result, Stacks,
+                    guide_options, predict)  # fmt: skip
 from test_consul_clients import fixture_traefik  # noqa: F401  (fixture)
 from test_consul_labels import BLOG, CHAIN, DISABLED, ENABLED, RULE, container
 from test_consul_routes import add, report
 from test_dns import Town
+from test_verified_names import routers
 
 pytestmark = [pytest.mark.extended("needs Traefik from conda-forge"), pytest.mark.uses_addons]
 
@@ -65,6 +66,8 @@ def fixture_town(request: pytest.FixtureRequest, tmp_path: pathlib.Path) -> Iter
 
 def start_traefik(town: Town, traefik: pathlib.Path, *more: str) -> None:
     printed = example("traefik-container").replace("10.0.0.1", "127.0.0.1")
+    for option in more:  # Traefik would append to a list that is given twice
+        printed = printed.replace(option.split("=")[0] + "=", "")
     # Without a default certificate, Traefik generates an RSA key before it applies any change.
     key, chain, file = (town.folder / name for name in ("key", "chain", "tls.yaml"))
     run(*"openssl req -x509 -newkey ed25519 -nodes -subj /CN=a -keyout".split(), key, "-out", chain)
@@ -176,3 +179,42 @@ def test_default_rule_reads_the_compose_service_and_skips_disabled_instances(
     start_traefik(town, traefik, *example("traefik-compose-rule").splitlines())
     wait_until(lambda: send(("outer", "music.example.com", "/"), 6)
                == {("127.0.1.1", ""), ("127.0.1.2", "")}, 60, "both replicas serve")  # fmt: skip
+
+
+@pytest.mark.parametrize("precedence", ["docker,consulcatalog", "consulcatalog,docker"])
+def test_local_site_keeps_its_login_and_a_missing_one_opens_nothing(
+    traefik: pathlib.Path, town: Town, monkeypatch: pytest.MonkeyPatch, precedence: str
+) -> None:
+    """Both providers read these containers, and the node cannot change Docker's routers."""
+    port = "loadbalancer.server.port"
+
+    def start(name: str, labels: Labels) -> None:
+        labels = {**ENABLED, f"traefik.http.services.{name}.{port}": "8080", **labels}
+        add(town.node, name, name, address="127.0.0.9", port=8080,
+            metadata={"compose_project": name.split("-")[0], "labels": labels})  # fmt: skip
+        monkeypatch.setitem(ENGINE, "/containers/json", [*ENGINE["/containers/json"], {"Id": name}])
+        monkeypatch.setitem(ENGINE, f"/containers/{name}/json", {
+            **LOGIN_CONTAINER, "Id": name, "Name": f"/{name}", "Config": {"Labels": labels}})
+
+    def router(host: str, path: str, priority: int, **fields: str) -> Labels:
+        return routers(**{f"{host}-{priority}": {
+            "rule": f"Host(`{host}`) && PathPrefix(`{path}`)", "priority": str(priority),
+            "service": host, **fields}})  # fmt: skip
+
+    for host, priority, login in ("works", 9, "auth"), ("apart", 9, "gone1"), ("tie", 6, "gone2"):
+        start(host, router(host, "/", 5) | router(host, "/admin", priority, middlewares=login))
+    start("pair", router("pair", "/", 5))
+    start("pair-login",
+          router("pair", "/admin", 6, middlewares="gone3") | router("pair", "/oauth", 9))
+    start("service", router("service", "/", 5) | router("service", "/admin", 9, service="admin") | {
+        f"traefik.http.services.admin.{port}": "8080",
+        "traefik.http.services.admin.middlewares": "gone4"})  # fmt: skip
+    container(town.node, "marker", "marker", 1, {RULE: "Host(`marker`)", CHAIN: "auth@docker"},
+              address="127.0.0.2", port=8080)  # fmt: skip
+    start_traefik(town, traefik, f"--providers.precedence={precedence}")
+    wait_until(lambda: send(("outer", "marker", "/")) == {("127.0.0.2", "docker")}, 60,
+               "Traefik has read both providers")  # fmt: skip
+    expected = {"works": {("127.0.0.9", "docker")},
+                **dict.fromkeys(["apart", "tie", "pair", "service"], {FORBIDDEN})}  # fmt: skip
+    assert {host: send(("outer", host, "/admin")) for host in expected} == expected
+    assert all(send(("outer", host, "/")) == {("127.0.0.9", "")} for host in expected)
