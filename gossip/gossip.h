@@ -69,6 +69,8 @@ void gossip_restore_stop_time(struct gossip *, uint64_t stopped_wall_ms);
 /* Returns true if the next start should wait for this member: it has not left, or it has left peers
  * behind. */
 bool gossip_must_save_member(const struct gossip *, uint64_t tag);
+/* Returns true while a restored member is still missing from the member list. */
+bool gossip_expects_saved_member(const struct gossip *);
 
 /* --- Input --- */
 

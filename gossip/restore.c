@@ -5,6 +5,7 @@
 #include "gossip/lease/copies.h"
 #include "gossip/lease/reissue.h"
 #include "gossip/lease/saved_peer.h"
+#include "gossip/membership/rejoin.h"
 #include "gossip/records/deletes.h"
 #include "gossip/records/logs.h"
 #include "gossip/records/operation.h"
@@ -39,6 +40,11 @@ bool gossip_must_save_member(const struct gossip *g, uint64_t tag)
     const struct member *member = members_find(g, tag);
     return member != NULL && !member->is_dismissed &&
            (member->state != MEMBER_LEFT || logs_have_records(member));
+}
+
+bool gossip_expects_saved_member(const struct gossip *g)
+{
+    return rejoin_expects_member(g);
 }
 
 bool gossip_restore_deletion(struct gossip *g, struct span statement, uint64_t until_wall_ms)

@@ -101,8 +101,11 @@ static void members_clear(struct disk_image *image)
 
 void disk_save_members(struct disk_image *image, const struct gossip *core)
 {
-    members_clear(image);
     size_t count = gossip_member_count(core);
+    /* A real node's journal keeps the saved members through a run in which it meets nobody. */
+    if (count == 1 && gossip_expects_saved_member(core))
+        return;
+    members_clear(image);
     image->alives = memory_new(count, sizeof(struct blob *));
     for (size_t i = 0; i < count; i++) {
         struct gossip_member_info member;
