@@ -48,8 +48,10 @@ static uint64_t time_max(uint64_t a, uint64_t b)
  *     alive also yields to a member that started apart, which has had the same copy.
  *  2. Once this node has taken over its check, a peer yields only to an informed member: one that
  *     kept running, or stopped so much later that it may have forgotten a deregistration.
- *  3. Our own peer yields only to a member that ran for half a day longer. After less, the peer has
- *     more likely expired because its host was switched off first.
+ *  3. If it was taken over before the restart, a running member must also have run for half a day
+ *     longer, and the cluster must have dropped our earlier log.
+ *  4. A peer that registered here never yields to a member that merely lacks it. It may only have
+ *     expired there while its host was off, and no client would register it again.
  *
  * A copy that has outlived every deletion is held until a member is met. */
 enum restore_verdict restore_rule_judge(const struct gossip *g, enum restore_kind kind,
@@ -64,7 +66,7 @@ enum restore_verdict restore_rule_judge(const struct gossip *g, enum restore_kin
     bool has_later = known->stopped_ms > stopped_ms;
 
     if (kind == RESTORE_OWN)
-        return (is_outlasted || (has_later && health_data_is_taken_over(record))) &&
+        return health_data_is_taken_over(record) && (is_outlasted || has_later) &&
                        !rule->has_earlier_log
                    ? RESTORE_YIELD
                    : RESTORE_LIST;

@@ -225,6 +225,19 @@ void history_start(struct history *history, size_t node, unsigned start)
     cluster_restart(history->cluster, node, start & START_EMPTY ? DISK_NONE : DISK_LATEST);
 }
 
+void history_boot_alone(struct history *history, size_t node, bool reaches_hosts)
+{
+    struct history_node *it = &history->nodes[node];
+    uint64_t run_ms = HISTORY_TTL_S * UINT64_C(2000);
+
+    history_start(history, node, 0);
+    it->has_booted_alone = true;
+    it->has_reached_hosts = reaches_hosts;
+    it->network_ms = reaches_hosts ? 0 : it->started_ms + run_ms;
+    history_run_for(history, run_ms);
+    history_stop(history, node);
+}
+
 static void history_free(struct guest *guest)
 {
     struct history *history = (struct history *)guest;

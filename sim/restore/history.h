@@ -40,7 +40,8 @@ struct history_peer {
 struct history_node {
     unsigned start; /* how it last started */
     uint64_t stopped_ms, started_ms;
-    uint64_t network_ms; /* when its network will come up, or 0 */
+    uint64_t network_ms;                      /* when its network will come up, or 0 */
+    bool has_booted_alone, has_reached_hosts; /* see history_boot_alone */
 };
 
 struct history {
@@ -59,6 +60,9 @@ uint64_t history_now_ms(const struct history *);
 void history_run_for(struct history *, uint64_t ms);
 void history_stop(struct history *, size_t node);
 void history_start(struct history *, size_t node, unsigned start);
+/* Runs a node for two TTLs while all others are down, and stops it again. Unless it reaches their
+ * hosts, their peers expire there. */
+void history_boot_alone(struct history *, size_t node, bool reaches_hosts);
 /* Deregisters half of the round's peers at a running node, and registers the others again there. */
 void history_write(struct history *, size_t node, size_t round);
 /* Deregisters the peers that the round has registered again. */

@@ -23,16 +23,18 @@ static bool has_home(const struct history *history, const struct history_peer *p
     return peer->has_home_disk && cluster_is_running(history->cluster, peer->home);
 }
 
-/* If all nodes stop within half a day, their disks later look the same whether the peer was
- * deregistered, or expired because its host was the first to be switched off. */
-static bool is_home_outlasted(const struct history *history, const struct history_peer *peer)
+/* A node that booted alone has stopped last, so its disk looks like the newest. Returns true if
+ * such a disk is back, and has missed the peer's last write, or has expired the running peer. */
+static bool has_misleading_disk(const struct history *history, const struct history_peer *peer)
 {
-    uint64_t limit_ms = history->nodes[peer->home].stopped_ms + HISTORY_DAY_MS / 2;
+    for (size_t node = 0; node < HISTORY_NODES; node++) {
+        const struct history_node *it = &history->nodes[node];
 
-    for (size_t node = 0; node < HISTORY_NODES; node++)
-        if (peer->is_witness[node] && cluster_is_running(history->cluster, node) &&
-            (history->nodes[node].stopped_ms == 0 || history->nodes[node].stopped_ms >= limit_ms))
+        if (it->has_booted_alone && cluster_is_running(history->cluster, node) &&
+            !(it->start & START_EMPTY) && peer->written_ms < it->stopped_ms &&
+            (it->has_reached_hosts ? !peer->is_witness[node] : !peer->is_deregistered))
             return true;
+    }
     return false;
 }
 
@@ -42,12 +44,10 @@ static enum judgement judge_revived(const struct history *history, const struct 
         return JUDGED_FORGOTTEN;
     if (history_now_ms(history) < peer->written_ms + HISTORY_DAY_MS)
         return JUDGED_REVIVED;
-    if (has_home(history, peer) && !peer->is_witness[peer->home] &&
-        (peer->is_permanent || !peer->can_move))
+    if (has_home(history, peer) && !peer->is_witness[peer->home])
         return JUDGED_HOME_RETURNED;
-    if (has_home(history, peer) && !peer->is_witness[peer->home] &&
-        !is_home_outlasted(history, peer))
-        return JUDGED_FORGOTTEN;
+    if (peer->can_move && has_misleading_disk(history, peer))
+        return JUDGED_LONE_BOOT;
     return JUDGED_REVIVED;
 }
 
@@ -68,6 +68,8 @@ static enum judgement judge_missing(const struct history *history, const struct 
         return JUDGED_RIGHT;
     if (!peer->can_move)
         return JUDGED_EXPIRED;
+    if (has_misleading_disk(history, peer))
+        return JUDGED_LONE_BOOT;
     if (!is_only_in_old_data(history, peer))
         return JUDGED_LOST;
     if (cluster_world(history->cluster)->running == 1)

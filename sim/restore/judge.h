@@ -11,6 +11,7 @@ enum judgement {
     JUDGED_HOME_RETURNED,
     JUDGED_EXPIRED,
     JUDGED_HIDDEN,
+    JUDGED_LONE_BOOT,
     JUDGED_WRONG_DATES,
     /* Violations. */
     JUDGED_REVIVED,

@@ -13,14 +13,26 @@ enum { VALUE_SCHEDULES, VALUE_FAILED, VALUE_JUDGEMENTS, VALUES = VALUE_JUDGEMENT
 /* A node's choice is turn * START_WAYS + start. Turns are ten minutes apart. */
 enum { NO_RETURN = HISTORY_HOMES * START_WAYS, CHOICES };
 enum { NUMBERS = CHOICES * CHOICES * CHOICES, LONG_HOURS = 25, WRITE_DELAY_MS = 30000 };
+/* Whether node 0 boots alone during the outage, and whether it then reaches the other services. */
+enum lone_boot { LONE_NEVER, LONE_HOSTS_OFF, LONE_HOSTS_ON };
+enum { WEEKEND_HOURS = 60, LONE_BOOT_HOUR = 16 };
 
 static const struct outage {
     const char *label;
     unsigned hours[HISTORY_HOMES]; /* how long each node is off, in descending order */
+    enum lone_boot lone_boot;
 } outages[] = {
-    {"25, 25, 1", {25, 25, 1}}, {"25, 1, 1", {25, 1, 1}}, {"25, 25, 25", {25, 25, 25}},
-    {"1, 1, 1", {1, 1, 1}},     {"25, 1, 0", {25, 1, 0}}, {"25, 25, 0", {25, 25, 0}},
-    {"1, 1, 0", {1, 1, 0}},     {"25, 0, 0", {25, 0, 0}}, {"1, 0, 0", {1, 0, 0}},
+    {"25, 25, 1", {25, 25, 1}, LONE_NEVER},
+    {"25, 1, 1", {25, 1, 1}, LONE_NEVER},
+    {"25, 25, 25", {25, 25, 25}, LONE_NEVER},
+    {"1, 1, 1", {1, 1, 1}, LONE_NEVER},
+    {"25, 1, 0", {25, 1, 0}, LONE_NEVER},
+    {"25, 25, 0", {25, 25, 0}, LONE_NEVER},
+    {"1, 1, 0", {1, 1, 0}, LONE_NEVER},
+    {"25, 0, 0", {25, 0, 0}, LONE_NEVER},
+    {"1, 0, 0", {1, 0, 0}, LONE_NEVER},
+    {"61 (lone boot, hosts off), 60, 60", {61, 60, 60}, LONE_HOSTS_OFF},
+    {"61 (lone boot, hosts on), 60, 60", {61, 60, 60}, LONE_HOSTS_ON},
 };
 
 struct schedule {
@@ -101,6 +113,19 @@ static void outage_step(const struct schedule *schedule, unsigned hours, size_t 
         history_write(schedule->history, HISTORY_HOMES - 1, round);
 }
 
+/* Node 0 misses Friday's last writes, and yet stops last, because it runs briefly on Saturday. */
+static void weekend_run(const struct schedule *schedule)
+{
+    struct history *history = schedule->history;
+
+    outage_step(schedule, WEEKEND_HOURS + 1, 0);
+    history_run_for(history, HISTORY_HOUR_MS);
+    outage_step(schedule, WEEKEND_HOURS, 1);
+    history_run_for(history, LONE_BOOT_HOUR * HISTORY_HOUR_MS);
+    history_boot_alone(history, 0, schedule->outage->lone_boot == LONE_HOSTS_ON);
+    history_run_for(history, (WEEKEND_HOURS - LONE_BOOT_HOUR - 2) * HISTORY_HOUR_MS);
+}
+
 static void restore_live(struct cell *cell, struct cluster *cluster)
 {
     struct schedule schedule = {history_new(cluster), cell_kind(cell), {0}};
@@ -108,7 +133,9 @@ static void restore_live(struct cell *cell, struct cluster *cluster)
     size_t wanted = setting_count(&cell->run->settings, SET_SAMPLE), left = 0;
 
     /* Only the first round's deletions have run out when the nodes return. */
-    if (schedule.outage->hours[0] == LONG_HOURS) {
+    if (schedule.outage->lone_boot != LONE_NEVER) {
+        weekend_run(&schedule);
+    } else if (schedule.outage->hours[0] == LONG_HOURS) {
         outage_step(&schedule, LONG_HOURS, 0);
         history_run_for(schedule.history, (LONG_HOURS - 2) * HISTORY_HOUR_MS);
     }
@@ -151,7 +178,7 @@ const struct scenario scenario_restore = {
     .live = restore_live,
     .sheet = "Schedules, and the results of their peers",
     .columns = "hours_off|schedules|failed|right|forgotten|home_returned|expired|hidden|"
-               "wrong_dates|revived|lost",
+               "lone_boot|wrong_dates|revived|lost",
     .figures = FIGURES({"schedules", grid_sum, VALUE_SCHEDULES, NULL, 0},
                        {"failed_schedules", grid_sum, VALUE_FAILED, NULL, 0},
                        {"revived_peers", grid_sum, VALUE_JUDGEMENTS + JUDGED_REVIVED, NULL, 0},

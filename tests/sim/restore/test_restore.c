@@ -75,6 +75,53 @@ Test(restore, sample_in_which_all_nodes_stopped_together)
     sample_run(2);
 }
 
+Test(restore, sample_in_which_one_node_booted_alone_during_a_weekend)
+{
+    sample_run(9);
+}
+
+/* A's peers expire while its host is off. It lists them again before it meets the others. */
+Test(restore_extended, own_peer_stays_when_a_member_that_expired_it_returns)
+{
+    boot();
+    history_stop(h, A);
+    h->nodes[A].network_ms = UINT64_MAX;
+    history_run_for(h, LONG_MS / 2);
+    cr_assert_not(cluster_sees_peer(c, B, "checked-movable-n0-0"));
+    history_start(h, A, START_LATE_NETWORK);
+    judge();
+    cr_assert_eq(cluster_peer_downs(c, A, "checked-movable-n0-0"), 0);
+}
+
+/* A takes over C's checks. Those peers expire at B while both hosts are off. */
+static void expire_taken_over_peers(bool keeps_log)
+{
+    boot();
+    history_stop(h, B);
+    history_stop(h, C);
+    history_run_for(h, MINUTES_MS);
+    start_for(B, 0, MINUTES_MS);
+    if (keeps_log)
+        (void)cluster_register_ttl(c, A, "lasting", PEER_TTL_MAX_S);
+    history_run_for(h, HISTORY_MINUTE_MS);
+    history_stop(h, A);
+    h->nodes[C].network_ms = history_now_ms(h) + HISTORY_HOUR_MS;
+    history_run_for(h, LONG_MS / 2);
+    cr_assert_not(cluster_sees_peer(c, B, "checked-movable-n2-0"));
+}
+
+Test(restore_extended, taken_over_peer_yields_unless_the_cluster_has_our_earlier_log)
+{
+    for (int keeps_log = 0; keeps_log <= 1; keeps_log++) {
+        expire_taken_over_peers(keeps_log);
+        (void)cluster_register_ttl(c, B, "recent", HISTORY_TTL_S); /* B's HEAD shows the date */
+        history_run_for(h, HISTORY_MINUTE_MS);
+        start_for(A, START_OLD_DATE, MINUTES_MS);
+        cr_assert_eq(cluster_sees_peer(c, B, "checked-movable-n2-0"), keeps_log, "log: %d",
+                     keeps_log);
+    }
+}
+
 Test(restore_extended, old_date_revives_no_copy_at_a_running_node_even_for_a_moment)
 {
     boot();
@@ -82,7 +129,7 @@ Test(restore_extended, old_date_revives_no_copy_at_a_running_node_even_for_a_mom
     stop_and_write(A, B, 0);
     history_run_for(h, LONG_MS);
     start_for(A, START_OLD_DATE | START_LATE_NETWORK, HISTORY_MINUTE_MS);
-    cr_assert_neq(cluster_wait_at(c, A, peer_hidden("checked-movable-n0-0"), HISTORY_MINUTE_MS),
+    cr_assert_neq(cluster_wait_at(c, A, peer_hidden("checked-movable-n1-0"), HISTORY_MINUTE_MS),
                   CLUSTER_NEVER);
     cluster_set_clock(c, A, 0);
     judge();
