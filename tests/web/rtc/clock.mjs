@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+/* clock.mjs - simulated time and seeded random numbers */
+
+/** Returns a function like Math.random, whose numbers depend only on the seed. */
+export function seededRandom(seed) {
+  let state = Math.imul(seed, 0x9e3779b1);
+  return () => {
+    state = (state + 0x9e3779b9) | 0;
+    const mixed = Math.imul(state ^ (state >>> 16), 0x85ebca6b);
+    const again = Math.imul(mixed ^ (mixed >>> 13), 0xc2b2ae35);
+    return ((again ^ (again >>> 16)) >>> 0) / 2 ** 32;
+  };
+}
+
+export const TICK_MS = 100;
+
+export class Clock {
+  now = 0;
+  #tasks = []; /* the next one is last */
+  #tickAt = 0;
+
+  /** `tick` runs every TICK_MS, and must not settle promises. */
+  constructor(tick) {
+    this.tick = tick;
+  }
+
+  after(ms, run) {
+    const at = this.now + Math.max(0, ms);
+    this.#tasks.splice(this.#tasks.findLastIndex((task) => task.at > at) + 1, 0, { at, run });
+  }
+
+  /** Runs the tasks of the next `ms`, each followed by its promises' callbacks. */
+  async advance(ms) {
+    const endAt = this.now + ms;
+    await new Promise(setImmediate);
+    for (;;) {
+      const taskAt = this.#tasks.at(-1)?.at ?? Infinity;
+      this.now = Math.min(taskAt, this.#tickAt, endAt);
+      if (this.now === taskAt) {
+        this.#tasks.pop().run();
+        await new Promise(process.nextTick);
+      } else if (this.now === this.#tickAt) {
+        this.#tickAt += TICK_MS;
+        this.tick();
+      } else return;
+    }
+  }
+}

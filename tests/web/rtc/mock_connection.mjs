@@ -1,0 +1,349 @@
+// SPDX-License-Identifier: Apache-2.0
+/* mock_connection.mjs - an RTCPeerConnection in simulated time
+ *
+ * It models signalling states, ICE generations and fingerprints, and throws on a rollback. Channels
+ * and tracks are only what tests need to observe these. contract.mjs compares it with browsers.
+ *
+ * Two connections find a path if each has the other's current ICE generation and one of its
+ * candidates. The path lasts until a host changes its network. Data flows only between the two
+ * connections that found the first path, as with DTLS. */
+import { TICK_MS } from './clock.mjs';
+
+const DISCONNECTED_MS = 5000;
+const FAILED_MS = 15000;
+
+const valuesOf = (sdp, prefix) => sdp.split('\r\n').filter((line) => line.startsWith(prefix))
+  .map((line) => line.slice(prefix.length));
+
+function check(isTrue, message) {
+  if (!isTrue) throw new Error(message);
+}
+
+class Target {
+  #listeners = [];
+
+  addEventListener(type, listener) {
+    this.#listeners.push([type, listener]);
+  }
+
+  fire(type, event = {}) {
+    for (const [wanted, listener] of [...this.#listeners]) if (wanted === type) listener(event);
+    this[`on${type}`]?.(event);
+  }
+}
+
+class MockChannel extends Target {
+  readyState = 'connecting';
+  bufferedAmount = 0;
+
+  constructor(owner, label, options) {
+    super();
+    Object.assign(this, { owner, label }, options);
+    owner.channels.push(this);
+  }
+
+  send(data) {
+    check(this.readyState === 'open', 'the channel is not open');
+    this.bufferedAmount += data.length;
+    this.owner.packets.push((other) => {
+      this.bufferedAmount -= data.length;
+      other.post(() => this.twin.fire('message', { data }));
+    });
+  }
+
+  close() {
+    if (this.readyState.startsWith('clos')) return;
+    this.readyState = 'closing';
+    if (!this.isAnnounced) return this.finish();
+    this.owner.packets.push((other) => {
+      this.twin.finish();
+      other.packets.push(() => this.finish());
+    });
+  }
+
+  finish(isAborted = false) {
+    this.owner.page.post(0, () => {
+      if (this.isFinished) return;
+      this.isFinished = true;
+      this.readyState = 'closed';
+      if (isAborted) this.fire('error');
+      this.fire('close');
+    });
+  }
+
+  /* Like a browser, opens the channel without waiting for the other side. */
+  announce() {
+    if (this.readyState !== 'connecting') return;
+    this.isAnnounced = true;
+    this.owner.post(() => {
+      if (this.readyState !== 'connecting') return;
+      this.readyState = 'open';
+      this.fire('open');
+    });
+    this.owner.packets.push((other) => {
+      this.twin = new MockChannel(other, this.label,
+                                  { twin: this, readyState: 'open', isAnnounced: true });
+      other.post(() => other.fire('datachannel', { channel: this.twin }));
+    });
+  }
+}
+
+export class MockConnection extends Target {
+  signalingState = 'stable';
+  connectionState = 'new';
+  iceGatheringState = 'new';
+  remoteDescription = null;
+  channels = [];
+  packets = [];
+  relays = new Set(); /* every TURN URL on which this connection has an allocation */
+  #id;
+  #servers;
+  #version = 0;
+  #created = null; /* the text of the last createOffer() */
+  #local = null;
+  #sections = []; /* the negotiated media sections */
+  #ownSections = [];
+  #generation = null;
+  #remote = null; /* the other side's generation */
+  #wantsRestart = false;
+  #isAnsweringRestart = false;
+  #isNeedReported = false;
+  #operations = Promise.resolve();
+  #path = null;
+  #partner = null;
+  #state = 'new';
+  #silentMs = 0;
+
+  constructor(page, configuration) {
+    super();
+    this.page = page;
+    this.world = page.host.world;
+    this.#id = this.world.nextId();
+    this.setConfiguration(configuration);
+    this.world.connections.add(this);
+  }
+
+  post(run, ms = 0) {
+    this.page.post(ms, () => this.signalingState !== 'closed' && run());
+  }
+
+  get iceConnectionState() {
+    return this.connectionState === 'connecting' ? 'checking' : this.connectionState;
+  }
+
+  get localDescription() {
+    const lines = this.#generation?.candidates.map((candidate) => `a=${candidate}\r\n`);
+    return this.#local && { type: this.#local.type, sdp: this.#local.sdp + lines.join('') };
+  }
+
+  setConfiguration({ iceServers = [] } = {}) {
+    this.#servers = iceServers.flatMap(({ urls }) => urls);
+  }
+
+  createDataChannel(label, options) {
+    check(this.signalingState !== 'closed', 'the connection is closed');
+    const channel = new MockChannel(this, label, options);
+    if (this.#partner) channel.announce();
+    this.#addSection('application');
+    return channel;
+  }
+
+  addTransceiver(kind) {
+    this.#addSection(`${kind} ${this.world.nextId()}`);
+  }
+
+  getTransceivers() {
+    return [...new Set([...this.#sections, ...this.#ownSections])]
+      .filter((section) => section !== 'application')
+      .map((section) => ({ sender: { replaceTrack: async () => {} },
+                           currentDirection: this.#sections.includes(section) || null }));
+  }
+
+  restartIce() {
+    this.#wantsRestart = !this.page.ignoresRestarts;
+    this.#reportNeed();
+  }
+
+  close() {
+    if (this.signalingState === 'closed') return;
+    /* The other side learns of this from a single packet, which may be lost. */
+    if (this.#carriesData && this.world.random() < 0.5)
+      for (const channel of this.#partner.channels) channel.finish(true);
+    this.signalingState = this.connectionState = 'closed';
+    this.world.connections.delete(this);
+    for (const channel of this.channels) {
+      channel.readyState = 'closed';
+      channel.finish();
+    }
+  }
+
+  /* --- Signalling states --------------------------------------------------------------------- */
+
+  #addSection(section) {
+    this.#ownSections.push(section);
+    this.#reportNeed();
+  }
+
+  #reportNeed() {
+    this.#chain(() => {
+      const isNeeded = this.#wantsRestart
+        || this.#ownSections.some((section) => !this.#sections.includes(section));
+      if (!isNeeded || this.#isNeedReported || this.signalingState !== 'stable') return;
+      this.#isNeedReported = true;
+      this.fire('negotiationneeded');
+    });
+  }
+
+  /* Operations run one at a time, and never settle once the connection is closed. */
+  #chain(run) {
+    const result = this.#operations
+      .then(() => new Promise((resolve) => this.post(resolve, 10 * this.world.random()))).then(run);
+    this.#operations = result.catch(() => {});
+    return result;
+  }
+
+  #describe(type, sections, restarts) {
+    const ufrag = restarts || !this.#generation ? this.world.nextId() : this.#generation.ufrag;
+    const lines = ['v=0', `o=- ${this.#id} ${++this.#version} IN IP4 127.0.0.1`,
+                   `a=fingerprint:${this.#id}`, ...sections.map((section) => `m=${section}`),
+                   `a=ice-ufrag:${ufrag}`, ''];
+    return { type, sdp: lines.join('\r\n') };
+  }
+
+  #createOffer(restarts) {
+    const offer = this.#describe('offer', [...new Set([...this.#sections, ...this.#ownSections])],
+                                 restarts || this.#wantsRestart);
+    this.#created = offer.sdp;
+    return offer;
+  }
+
+  createOffer({ iceRestart } = {}) {
+    return this.#chain(() => this.#createOffer(iceRestart));
+  }
+
+  setLocalDescription(given) {
+    return this.#chain(() => {
+      const isAnswer = this.signalingState === 'have-remote-offer';
+      check(given?.type !== 'rollback', 'rollback');
+      check(!given || (!isAnswer && given.sdp === this.#created), 'not the last created offer');
+      this.#local = !isAnswer ? given ?? this.#createOffer() : this.#describe(
+        'answer', valuesOf(this.remoteDescription.sdp, 'm='), this.#isAnsweringRestart);
+      const [ufrag] = valuesOf(this.#local.sdp, 'a=ice-ufrag:');
+      this.isOfferingRestart = ufrag !== this.#generation?.ufrag;
+      if (this.isOfferingRestart) this.#gather(ufrag);
+      if (isAnswer) this.#becomeStable();
+      else this.signalingState = 'have-local-offer';
+    });
+  }
+
+  setRemoteDescription({ type, sdp }) {
+    return this.#chain(() => {
+      const sections = valuesOf(sdp, 'm='), [ufrag] = valuesOf(sdp, 'a=ice-ufrag:');
+      const restarts = ufrag !== this.#remote?.ufrag;
+      check(ufrag, 'malformed description');
+      if (type === 'offer') {
+        check(this.signalingState === 'stable', 'rollback');
+        check(this.#sections.every((one, i) => one === sections[i]), 'sections were removed');
+      } else {
+        check(this.signalingState === 'have-local-offer', 'answer without an offer');
+        check(`${sections}` === `${valuesOf(this.#local.sdp, 'm=')}`, 'answer to another offer');
+        check(!restarts || this.isOfferingRestart, 'the answer restarts ICE');
+      }
+      this.remoteDescription = { type, sdp };
+      if (restarts) this.#remote = { ufrag, candidates: new Set() };
+      for (const candidate of valuesOf(sdp, 'a=candidate:')) this.#remote.candidates.add(candidate);
+      this.#isAnsweringRestart = restarts;
+      if (type === 'answer') this.#becomeStable();
+      else this.signalingState = 'have-remote-offer';
+    });
+  }
+
+  #becomeStable() {
+    this.signalingState = 'stable';
+    this.#sections = valuesOf(this.#local.sdp, 'm=');
+    this.#created = null;
+    this.#isNeedReported = false;
+    this.#reportNeed();
+  }
+
+  /* --- ICE generations ----------------------------------------------------------------------- */
+
+  #gather(ufrag) {
+    const { network } = this.page.host, { world } = this;
+    const generation = this.#generation = { ufrag, network, candidates: [] };
+    const relays = this.#servers.filter((url) => url.startsWith('turn'));
+    const routes = ['direct', ...relays.filter((url) => !world.deadRelays.includes(url))];
+    for (const url of relays) this.relays.add(url);
+    this.#wantsRestart = false;
+    this.iceGatheringState = 'gathering';
+    for (const route of routes)
+      this.post(() => {
+        if (generation !== this.#generation) return;
+        const json = { candidate: `candidate:${ufrag} ${route}`, sdpMid: '0' };
+        generation.candidates.push(json.candidate);
+        this.fire('icecandidate', { candidate: { ...json, toJSON: () => json } });
+        if (generation.candidates.length <= relays.length) return;
+        this.iceGatheringState = 'complete';
+        this.fire('icecandidate', { candidate: null });
+      }, 1 + world.gatheringMs * world.random());
+  }
+
+  addIceCandidate({ candidate }) {
+    return this.#chain(() => {
+      check(this.#remote, 'no remote description');
+      this.#remote.candidates.add(candidate.slice('candidate:'.length));
+    });
+  }
+
+  /* Returns the routes of the other side's current generation that this side knows. */
+  #routesTo(other) {
+    const { ufrag, network } = other.#generation ?? {};
+    if (!ufrag || this.#remote?.ufrag !== ufrag || network !== other.page.host.network) return [];
+    return [...this.#remote.candidates].filter((one) => one.startsWith(`${ufrag} `));
+  }
+
+  #findPath() {
+    for (const other of this.world.connections) {
+      const routes = [this.#routesTo(other), other.#routesTo(this)];
+      if (routes.some((list) => list.length === 0) || !other.page.host.isUp) continue;
+      if (this.world.needsRelay && !routes.flat().some((one) => one.includes('turn'))) continue;
+      const ends = [this, other];
+      this.#path = other.#path = ends.map((end) => ({ end, network: end.page.host.network }));
+      if (this.#partner || other.#partner) return;
+      [other.#partner, this.#partner] = ends;
+      for (const end of ends) end.#setState('connected');
+      for (const channel of ends.flatMap((end) => end.channels)) channel.announce();
+    }
+  }
+
+  get #hasPath() {
+    return this.#path?.every(({ end, network }) => end.signalingState !== 'closed'
+      && end.page.host.isUp && end.page.host.network === network);
+  }
+
+  get #carriesData() {
+    return this.#hasPath && this.#path.some(({ end }) => end === this.#partner);
+  }
+
+  #setState(state) {
+    if (state === this.#state) return;
+    this.#state = state;
+    this.post(() => {
+      this.connectionState = state;
+      this.fire('iceconnectionstatechange');
+      this.fire('connectionstatechange');
+    });
+  }
+
+  tick() {
+    const { host } = this.page;
+    if (host.isAsleep || !this.#remote?.candidates.size && !this.#path) return;
+    if (!this.#hasPath && host.isUp) this.#findPath();
+    this.#silentMs = this.#hasPath ? 0 : this.#silentMs + TICK_MS;
+    if (this.#silentMs === 0) this.#setState('connected');
+    else if (this.#silentMs >= FAILED_MS) this.#setState('failed');
+    else if (!this.#path) this.#setState('connecting');
+    else if (this.#silentMs >= DISCONNECTED_MS) this.#setState('disconnected');
+    if (this.packets.length > 0 && this.#carriesData) this.packets.shift()(this.#partner);
+  }
+}
