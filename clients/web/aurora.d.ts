@@ -4,8 +4,12 @@
 /* Browser types, or `any` in projects that do not include them. */
 type Browser<Name extends string> =
   typeof globalThis extends Record<Name, { prototype: infer Type }> ? Type : any;
-/** A data channel with its connection, to which either side can add audio or video. */
-type PeerChannel = Browser<'RTCDataChannel'> & { connection: Browser<'RTCPeerConnection'> };
+type PeerChannel = Browser<'RTCDataChannel'> & {
+  /** The channel's connection, to which either side can add audio or video. */
+  connection: Browser<'RTCPeerConnection'>;
+  /** After `close`: what broke the connection, or null if a program has closed the channel. */
+  closeReason?: AuroraError | null;
+};
 type CompiledModule =
   typeof globalThis extends { WebAssembly: { Module: { prototype: infer Type } } } ? Type : object;
 
@@ -48,6 +52,8 @@ export type AuroraErrorCode =
   | 'no-webrtc'
   /** There is no network path to the other peer. Add a TURN server. */
   | 'no-path'
+  /** One side's WebRTC implementation has rejected an offer or an answer. */
+  | 'negotiation-failed'
   /** For jobs: no peer matches. */
   | 'nobody'
   /** For jobs: all matching peers were busy until the timeout. The job was not started. */
@@ -433,6 +439,14 @@ export interface ConnectOptions {
   timeout?: number;
   /** The channel's label. Default `aurora`. */
   label?: string;
+  /** If false, messages may arrive out of order. Default true. */
+  ordered?: boolean;
+  /** How often a lost message is sent again. By default, there is no limit. */
+  maxRetransmits?: number;
+  /** For how many milliseconds a lost message is sent again. Excludes `maxRetransmits`. */
+  maxPacketLifeTime?: number;
+  /** Cancels the attempt with `aborted`. It does not close an open channel. */
+  signal?: Browser<'AbortSignal'>;
 }
 
 export interface AskOptions {
@@ -659,7 +673,8 @@ export class DiscoveryClient extends Emitter<ClientEvents> {
    * share the peer, only the last one to close removes it. Resolves when the peer has been removed,
    * or after 2 seconds: await this before `process.exit()`. A worker first finishes its running
    * jobs, for up to 30 seconds, and returns queued ones to the node for other workers. The same
-   * applies to stop() and deregister().
+   * applies to stop() and deregister(). close() and stop() also wait while data that was sent on
+   * WebRTC channels makes progress.
    */
   close(): Promise<void>;
   /** Closes the client, but leaves the peer listed until its lease expires. */

@@ -1,19 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 /* client.js - DiscoveryClient, the complete client, with messages and WebRTC channels between
  * peers */
+import { Calls, parseConnectOptions } from './calls.js';
 import { AuroraError, invalid } from './error.js';
-import { Turns, refuseGenerator } from './events.js';
+import { refuseGenerator } from './events.js';
 import { postAtExit } from './exit.js';
 import { Handled } from './handled.js';
 import { Inbox } from './inbox.js';
 import { whenPageIsCached } from './page.js';
 import { checkNames } from './query.js';
 import { Receiver } from './receiving.js';
-import { Call, serversOf } from './rtc.js';
-import { msOf, whenOnline, within } from './timers.js';
+import { msOf, onAbort, systemTimers, whenOnline, within } from './timers.js';
 import { Working } from './working.js';
 
-const TIMEOUT_MS = 30000;
 /* How long close() lets async listeners finish, so that their messages are acknowledged. */
 const ACKNOWLEDGE_MS = 500;
 const KEY_MAX_BYTES = 128;
@@ -22,19 +21,30 @@ const KEY_MAX_BYTES = 128;
  * awaited in Node.js 18, and later messages could then overtake this one. */
 const randomKey = () => [0, 1, 2].map(() => Math.random().toString(36).slice(2)).join('');
 
+const hasWebRtc = () => typeof RTCPeerConnection !== 'undefined';
+
 /** See aurora.d.ts for the options, events and methods. */
 export class DiscoveryClient extends Working {
-  /** @type {Map<string, Call>} WebRTC connections by peer id */
-  #calls = new Map();
+  #calls = new Calls({
+    transport: {
+      ownId: () => this.peerId,
+      send: (peerId, rtc) => this.#sendSignal(peerId, rtc),
+      notify: (peerId, rtc) => this.tell(peerId, { rtc }),
+      fetchServers: () => this.get('/v1/ice'),
+    },
+    timers: systemTimers,
+    hasWebRtc,
+    createConnection: (configuration) => new RTCPeerConnection(configuration),
+    accepts: () => this.hears('connection'),
+    onChannel: (event) => this.emit('connection', event),
+  });
   #inbox;
   #receiver;
   /** The lease token at close(). @type {string | null | undefined} */
   #lastToken;
-  #turns = new Turns(); /* to handle each peer's WebRTC messages in order */
-  /* After a network change, look for new paths to all connected peers. */
-  #forget = whenOnline(() => this.#calls.forEach((call) => call.restart()));
+  #forget = whenOnline(() => this.#calls.onNetworkChange());
   /* This hook is older than those of the sockets, so the other peers can still be notified. */
-  #forgetPage = whenPageIsCached(() => this.#endCalls());
+  #forgetPage = whenPageIsCached(() => this.#calls.abort());
 
   constructor(given) {
     const isAddress = typeof given === 'string' || Array.isArray(given) || given instanceof URL;
@@ -57,11 +67,12 @@ export class DiscoveryClient extends Working {
       this.#inbox.acknowledge(message);
       this.#receiver.withdraw(message);
     });
+    this.nodes.on('placed', () => this.#calls.onTransportReady());
     this.nodes.on('message', ({ socket, said }) => {
       const isSignal = typeof said.data?.rtc?.session === 'string';
       if (said.message !== undefined && isSignal) socket.say('confirm', { message: said.message });
       if (said.message === undefined) this.#inbox.deliver(true);
-      if (isSignal) this.#signalled(said);
+      if (isSignal) this.#calls.receive(said.from, said.data.rtc);
       else if (said.message !== undefined) this.#inbox.add(socket, said);
       else if (this.#receiver.isActive) this.#receiver.add(socket, said);
       else this.emit('message', said);
@@ -86,19 +97,10 @@ export class DiscoveryClient extends Working {
     return super.on(name, listener, isOnce);
   }
 
-  #signalled({ from, data }) {
-    this.#turns.take(from, () => this.#heard(from, data.rtc))
-      .catch((error) => this.#calls.get(from)?.end(error));
-  }
-
-  #endCalls() {
-    for (const call of [...this.#calls.values()]) call.end();
-  }
-
   async end(stays) {
     this.#forget();
-    this.#forgetPage();
-    this.#endCalls();
+    /* The peer is removed meanwhile, because a page that is unloading cannot wait. */
+    const callsEnded = this.#calls.close().then(this.#forgetPage);
     this.#inbox.close();
     this.#receiver.close();
     if (this.#inbox.busy.size > 0) await within(ACKNOWLEDGE_MS, Promise.all(this.#inbox.busy));
@@ -106,6 +108,7 @@ export class DiscoveryClient extends Working {
     this.#lastToken ??= this.leaseToken;
     await super.end(stays);
     this.#inbox.endLoops();
+    await callsEnded;
   }
 
   /** @param {{timeout?: number, signal?: AbortSignal}} options */
@@ -183,54 +186,21 @@ export class DiscoveryClient extends Working {
     this.socket?.send(peerId, data).catch(() => {});
   }
 
-  async connect(peerId, { timeout = TIMEOUT_MS, label = 'aurora' } = {}) {
-    if (typeof RTCPeerConnection === 'undefined')
-      throw new AuroraError('no-webrtc', 'RTCPeerConnection is not available');
-    await this.reach();
+  /* Throws if heartbeats are off, because sending would turn them on again. */
+  async #sendSignal(peerId, rtc) {
+    if (!this.isHeartbeating) throw new AuroraError('aborted', 'no longer registered');
+    await this.send(peerId, { rtc });
+  }
+
+  async connect(peerId, given = {}) {
+    if (!hasWebRtc()) throw new AuroraError('no-webrtc', 'RTCPeerConnection is not available');
+    const options = parseConnectOptions(given);
+    let forgetSignal = () => {};
+    const cancelled = new Promise((resolve) => {
+      forgetSignal = onAbort(options.signal, () => resolve(null));
+    });
+    await Promise.race([cancelled, this.reach()]).finally(forgetSignal);
     if (peerId === this.peerId) throw invalid('peer_id', 'a client cannot connect to itself');
-    const until = Date.now() + timeout;
-    for (;;) {
-      const call = await this.#turns.take(
-        peerId, async () => this.#calls.get(peerId) ?? this.#begin(peerId));
-      const channel = call.open(label);
-      const opened = new Promise((resolve) => channel.addEventListener('open', resolve));
-      await within(until - Date.now(), Promise.race([opened, call.over]));
-      if (channel.readyState === 'open') return channel;
-      if (!call.isOver) throw call.giveUp(channel, timeout);
-      if (call.why) throw call.why;
-    }
-  }
-
-  async #begin(peerId, session = Math.random().toString(36)) {
-    const call = new Call(this, peerId, session, await serversOf(this));
-    this.#calls.set(peerId, call);
-    call.over.then(() => this.#calls.get(peerId) === call && this.#calls.delete(peerId));
-    return call;
-  }
-
-  async #heard(from, rtc) {
-    const call = await this.#callOf(from, rtc);
-    if (!call) return;
-    if (rtc.end === undefined) await Promise.race([call.hear(rtc), call.over]);
-    else call.endedByPeer(String(rtc.end));
-  }
-
-  /* Returns the call that a signalling message belongs to, or null. An offer may start a new call
-   * that replaces ours, if both peers called at the same time or the other page was reloaded.
-   * Always uses a new RTCPeerConnection for it: after a rollback, Chromium does not always search
-   * for a network path. */
-  async #callOf(from, { session, description }) {
-    const call = this.#calls.get(from);
-    if (call?.session === session) return call;
-    if (description?.type !== 'offer') return null; /* a late message for a call that has ended */
-    const isCrossing = call && !call.isAnswered;
-    if (isCrossing && !call.givesWay) {
-      call.repeat();
-      return null;
-    }
-    call?.close();
-    if (isCrossing || this.hears('connection')) return this.#begin(from, session);
-    this.tell(from, { rtc: { session, end: 'not accepting connections' } });
-    return null;
+    return this.#calls.connect(peerId, options);
   }
 }

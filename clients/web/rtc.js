@@ -1,221 +1,147 @@
 // SPDX-License-Identifier: Apache-2.0
-/* rtc.js - WebRTC connections between peers, which exchange the handshake as messages
- *
- * Implements the W3C's "perfect negotiation": each side may send an offer at any time, and if two
- * offers collide, the peer with the smaller id withdraws its own. See docs/reference/webrtc.md,
- * "Signalling protocol", for the messages. */
-import { AuroraError, isNodeFault } from './error.js';
-import { hexOf } from './identity.js';
-import { clearTimer, setTimer } from './timers.js';
+/* rtc.js - one call: the data channels of a negotiated connection, which ends with the last one */
+import { AuroraError } from './error.js';
+import { Negotiation, droppedError } from './negotiation.js';
+import { END_CLOSED, END_UNKNOWN_SESSION } from './signals.js';
+import { NamedTimers } from './timers.js';
 
-/* How long to wait for a broken connection to recover, for example when a laptop changes
- * networks. */
-const RECOVER_MS = 30000;
-/* Reasons in `end` messages that have their own error codes. All releases of both client libraries
- * send these words, so they must not change. */
-const END_CLOSED = 'closed';
-const END_NO_PATH = /(^|: )no network path to /;
+/* A call outlives its last channel by this time, because a browser opens a channel before the other
+ * side knows of it. */
+const IDLE_MS = 3000;
+/* close() gives up after this long without progress, which allows for several retransmissions. */
+const STALLED_MS = 10000;
+const PROGRESS_CHECK_MS = 500;
 
-/* Requests the list of STUN and TURN servers from a node. */
-export async function serversOf(client) {
-  try {
-    const answer = await client.get('/v1/ice');
-    return { servers: answer.ice_servers ?? [], why: answer.no_turn_because };
-  } catch (error) {
-    /* Continue without servers: peers on the same network can still connect. */
-    return { servers: [], why: error.message };
-  }
-}
+/**
+ * @typedef {RTCDataChannel & {connection: RTCPeerConnection, closeReason: AuroraError | null}}
+ *   Channel
+ * @typedef {{onChange: (call: Call) => void, onChannel: (channel: Channel) => void}} Listeners
+ */
 
-/** One RTCPeerConnection with a peer, and its channels. */
 export class Call {
-  connection;
-  #client;
+  /** True once a channel has opened. */
+  isEstablished = false;
+  /** @type {Set<Channel>} */
   #channels = new Set();
-  #isOffering = false;
-  #isIgnoring = false;
-  #end;
-  /** Resolves when the call ends. Race every RTCPeerConnection operation against this promise: once
-   * the connection is closed, the operation's own promise never settles. */
-  over = new Promise((resolve) => { this.#end = resolve; });
-  isOver = false;
-  /** The error that ended the call, or null if a newer call has replaced it.
-   * @type {AuroraError | null} */
-  why = null;
-  #wasConnected = false;
-  #recovery = null;
+  #isAttached = false;
+  #isClosing = false;
+  #listeners;
+  #timers;
 
-  /** @param {import('./client.js').DiscoveryClient} client */
-  constructor(client, peerId, session, ice) {
-    this.#client = client;
-    this.peerId = peerId;
-    this.session = session;
-    this.ice = ice;
-    /* Compare the ids as UTF-8 bytes, so that clients in all languages agree on the order. */
-    const [own, other] = [client.peerId, peerId].map((id) => hexOf(new TextEncoder().encode(id)));
-    this.givesWay = own < other;
-    /** True once an offer has been answered, by us or by the other peer. */
-    this.isAnswered = false;
-    this.connection = new RTCPeerConnection({ iceServers: ice.servers });
-    this.connection.onnegotiationneeded = () => this.#offer();
-    this.connection.onicecandidate = ({ candidate }) => {
-      if (candidate?.candidate) this.#say(() => ({ candidate: candidate.toJSON() }));
+  /** @param {import('./negotiation.js').Environment} environment
+   * @param {import('./negotiation.js').SessionOptions} options @param {Listeners} listeners */
+  constructor(environment, options, listeners) {
+    this.#listeners = listeners;
+    this.#timers = new NamedTimers(environment.timers);
+    this.negotiation = new Negotiation(environment, options, () => this.#onNegotiationChange());
+  }
+
+  get isEnded() {
+    return this.negotiation.state === 'ended';
+  }
+
+  #onNegotiationChange() {
+    const { connection, error } = this.negotiation;
+    if (this.isEnded) {
+      this.#timers.close();
+      for (const channel of this.#channels) channel.closeReason ??= error;
+      this.#channels.clear();
+    } else if (connection && !this.#isAttached) this.#attach(connection);
+    this.#listeners.onChange(this);
+  }
+
+  /** Applications get the connection, and no event reports that they create a channel on it or
+   * close it. So this wraps those two methods. @param {RTCPeerConnection} connection */
+  #attach(connection) {
+    const { createDataChannel, close } = connection;
+    this.#isAttached = true;
+    connection.createDataChannel = (...given) =>
+      this.#track(createDataChannel.apply(connection, given));
+    connection.close = () => {
+      close.call(connection);
+      this.negotiation.end(null, END_CLOSED);
     };
-    this.connection.ondatachannel = ({ channel }) => this.#offered(channel);
-    this.connection.onconnectionstatechange = () => this.#changed();
+    connection.ondatachannel = ({ channel }) => this.#track(channel, this.#listeners.onChannel);
   }
 
-  /* --- Signalling messages ------------------------------------------------------------------- */
-
-  /* Sends a signalling message, and retries once if the node fails. Calls what() for each attempt,
-   * so that the message includes all ICE candidates found so far. Throws if heartbeats are off,
-   * because sending would turn them on again. */
-  async #say(what) {
-    const say = async () => {
-      if (!this.#client.isHeartbeating) throw new AuroraError('aborted', 'no longer registered');
-      await this.#client.send(this.peerId, { rtc: { session: this.session, ...what() } });
+  /** @param {RTCDataChannel} plain @param {(channel: Channel) => void} [onOpen] */
+  #track(plain, onOpen) {
+    const { connection, peerId } = this.negotiation;
+    /** @type {Channel} */
+    const channel = Object.assign(plain, { connection, closeReason: null });
+    const opened = () => {
+      this.isEstablished = true;
+      this.#listeners.onChange(this);
+      onOpen?.(channel);
     };
-    try {
-      await say().catch((error) => (isNodeFault(error) ? say() : Promise.reject(error)));
-    } catch (error) {
-      if (!this.#wasConnected || error.code === 'unknown-peer') this.end(error, false);
-    }
-  }
-
-  /** Sends the current description (again), in case the other peer has missed it. */
-  repeat() {
-    const { localDescription } = this.connection;
-    if (localDescription) this.#say(() => ({ description: this.connection.localDescription }));
-  }
-
-  async #offer() {
-    this.#isOffering = true;
-    try {
-      await this.connection.setLocalDescription();
-      this.repeat();
-    } catch (error) {
-      this.end(error);
-    }
-    this.#isOffering = false;
-  }
-
-  async hear({ description, candidate }) {
-    if (description) await this.#described(description);
-    else if (candidate && !this.#isIgnoring)
-      /* Ignore errors, since other candidates may work. */
-      await this.connection.addIceCandidate(candidate).catch(() => {});
-  }
-
-  async #described(description) {
-    const { connection } = this;
-    const isOffer = description.type === 'offer';
-    /* Ignore a duplicate answer. */
-    if (!isOffer && connection.signalingState !== 'have-local-offer') return;
-    const isCrossing = isOffer && (this.#isOffering || connection.signalingState !== 'stable');
-    this.#isIgnoring = isCrossing && !this.givesWay;
-    if (this.#isIgnoring) return;
-    await connection.setRemoteDescription(description); /* this also withdraws our own offer */
-    this.isAnswered = true;
-    if (!isOffer) return;
-    await connection.setLocalDescription();
-    this.repeat();
-  }
-
-  /* --- Data channels ------------------------------------------------------------------------- */
-
-  #keep(channel) {
     channel.binaryType = 'arraybuffer';
-    /* connect() returns only the channel, and its caller may want to add audio or video. */
-    channel.connection = this.connection;
     this.#channels.add(channel);
-    channel.addEventListener('close', () => {
-      this.#channels.delete(channel);
-      if (this.#channels.size === 0) this.end();
+    this.#timers.clear('idle');
+    channel.addEventListener('error', () => {
+      if (this.#channels.has(channel)) channel.closeReason = droppedError(peerId);
     });
-  }
-
-  #offered(channel) {
-    this.#keep(channel);
-    const { connection, peerId } = this;
-    const tell = () => this.#client.emit('connection', { peerId, channel, connection });
-    if (channel.readyState === 'open') tell();
-    else channel.addEventListener('open', tell, { once: true });
-  }
-
-  /** @param {string} label @returns {RTCDataChannel} which is not open yet */
-  open(label) {
-    const channel = this.connection.createDataChannel(label);
-    this.#keep(channel);
+    channel.addEventListener('close', () => this.#onChannelClose(channel));
+    if (this.#isClosing) channel.close();
+    else if (channel.readyState === 'open') opened();
+    else channel.addEventListener('open', opened, { once: true });
     return channel;
   }
 
-  /** Handles a timeout of connect(): closes the channel, but keeps a connection that is already
-   * established. */
-  giveUp(channel, timeoutMs) {
-    const error = this.isAnswered ? this.#noPath() : new AuroraError(
-      'timeout', `${this.peerId} did not respond in ${timeoutMs} ms: its page may be busy, or ` +
-      'suspended in a background tab');
-    if (this.#wasConnected) channel.close();
-    else this.end(error);
-    return error;
+  get #transceivers() {
+    return this.negotiation.connection.getTransceivers?.() ?? [];
   }
 
-  #noPath() {
-    const urls = this.ice.servers.flatMap((server) => server.urls);
-    const relay = urls.find((url) => /^turns?:/.test(url));
-    const advice = relay ? `the TURN relay ${relay} also failed`
-      : `add a TURN server, see docs/addons/webrtc.md${this.ice.why ? ` (${this.ice.why})` : ''}`;
-    return new AuroraError('no-path', `no network path to ${this.peerId}: ${advice}`);
+  /* An application that has hung up must not be seen or heard while the connection lingers. */
+  #stopMedia() {
+    for (const { sender } of this.#transceivers) sender.replaceTrack(null).catch(() => {});
   }
 
-  /* --- Connection state ---------------------------------------------------------------------- */
-
-  #changed() {
-    const { connectionState } = this.connection;
-    if (connectionState === 'connected') {
-      this.#wasConnected = true;
-      clearTimer(this.#recovery);
-      this.#recovery = null;
-    } else if (connectionState === 'failed' && !this.#wasConnected) this.end(this.#noPath());
-    else if (connectionState === 'failed' || connectionState === 'disconnected') this.restart();
+  /** @param {Channel} channel */
+  #onChannelClose(channel) {
+    const end = () => this.negotiation.end(channel.closeReason, END_CLOSED);
+    if (this.#channels.delete(channel) && this.#channels.size === 0) {
+      if (this.#isClosing || channel.closeReason) end();
+      else this.#stopMedia();
+      this.#timers.set('idle', IDLE_MS, end);
+    }
+    this.#listeners.onChange(this);
   }
 
-  /** Searches for a new network path (ICE restart). The channels stay open. */
-  async restart() {
-    if (!this.#wasConnected || this.isOver) return;
-    this.#recovery ??= setTimer(() => {
-      this.#recovery = null;
-      if (this.connection.connectionState !== 'connected') this.end(this.#noPath());
-    }, RECOVER_MS);
-    this.ice = await serversOf(this.#client); /* the old TURN credentials may have expired */
-    if (this.isOver) return;
-    this.connection.setConfiguration({ iceServers: this.ice.servers });
-    this.connection.restartIce();
+  get isIdle() {
+    return this.isEstablished && this.#channels.size === 0;
   }
 
-  /** Closes the connection without notifying the other peer. */
+  /** False if a new channel might not work, because the call is not ready or is about to end. */
+  get acceptsChannel() {
+    const { state, isCaller, peerSendsRounds } = this.negotiation;
+    if (!this.isEstablished) return isCaller && this.#isAttached;
+    /* An older client ends the call with its last channel, and media does not resume. */
+    const lingers = peerSendsRounds && this.#transceivers.length === 0;
+    return state === 'connected'
+      && [...this.#channels].some(({ readyState }) => lingers || !readyState.startsWith('clos'));
+  }
+
+  /** Ends the call once sent data has arrived, which a channel's `close` event confirms. */
   close() {
-    this.isOver = true;
-    this.#end();
-    clearTimer(this.#recovery);
-    this.connection.close();
-  }
+    const { negotiation } = this, { state, peerId } = negotiation;
+    if (this.#isClosing) return;
+    this.#isClosing = true;
+    if (!this.isEstablished || this.isIdle) negotiation.end(null, END_CLOSED);
+    else if (state === 'interrupted')
+      negotiation.end(negotiation.timeoutError(0), END_UNKNOWN_SESSION);
+    if (this.isEnded) return;
+    this.#stopMedia();
+    for (const channel of this.#channels) channel.close();
 
-  /** Handles the other peer's `end` message. @param {string} reason */
-  endedByPeer(reason) {
-    const code = reason === END_CLOSED ? 'unavailable' : 'refused';
-    this.end(END_NO_PATH.test(reason) ? this.#noPath()
-      : new AuroraError(code, `${this.peerId}: ${reason}`), false);
-  }
-
-  /** Ends the call, and notifies the other peer unless `isTold` is false.
-   * @param {AuroraError} [error] what a pending connect() throws */
-  end(error, isTold = true) {
-    if (this.isOver) return;
-    const rtc = { session: this.session, end: error?.message ?? END_CLOSED };
-    /* If this fails, the other peer will notice that the connection has closed. */
-    if (isTold) this.#client.tell(this.peerId, { rtc });
-    this.why = error ?? new AuroraError('aborted', `${this.peerId}: closed`);
-    this.close();
+    /* Counts checks instead of reading the clock, since a busy page sees no progress. */
+    let leastBytes = Infinity, stalledMs = 0;
+    const check = () => {
+      const bytes = [...this.#channels].reduce((sum, channel) => sum + channel.bufferedAmount, 0);
+      stalledMs = bytes < leastBytes ? 0 : stalledMs + PROGRESS_CHECK_MS;
+      leastBytes = bytes;
+      if (stalledMs < STALLED_MS) this.#timers.set('progress', PROGRESS_CHECK_MS, check);
+      else negotiation.end(new AuroraError('timeout', `${peerId} has stopped receiving data`));
+    };
+    check();
   }
 }

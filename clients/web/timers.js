@@ -157,3 +157,49 @@ export async function pause(ms, signal) {
   for (const end of forget) end();
   return isOnline;
 }
+
+/** The time and the random delays of WebRTC calls, which tests replace with simulated ones. */
+export const systemTimers = {
+  set: setTimer, clear: clearTimer, now: () => Date.now(), random: () => Math.random(),
+};
+
+/** The timers of one object, by name. Setting a timer replaces the one with the same name. */
+export class NamedTimers {
+  #timers;
+  #running = new Map();
+  #isClosed = false;
+
+  /** @param {typeof systemTimers} timers */
+  constructor(timers) {
+    this.#timers = timers;
+  }
+
+  /** @param {string} name @param {number} ms @param {() => void} run */
+  set(name, ms, run) {
+    this.clear(name);
+    if (this.#isClosed) return;
+    this.#running.set(name, this.#timers.set(() => {
+      this.#running.delete(name);
+      run();
+    }, ms));
+  }
+
+  /** @param {string} name */
+  has(name) {
+    return this.#running.has(name);
+  }
+
+  /** @param {string[]} names */
+  clear(...names) {
+    for (const name of names) {
+      this.#timers.clear(this.#running.get(name));
+      this.#running.delete(name);
+    }
+  }
+
+  /** Clears all timers, and ignores any that are set later. */
+  close() {
+    this.#isClosed = true;
+    this.clear(...this.#running.keys());
+  }
+}

@@ -108,6 +108,11 @@ def test_without_nodes(name):
     node_tests(name)
 
 
+@pytest.mark.parametrize("name", ["calls", "call_histories"])
+def test_calls_in_simulated_time(name):
+    node_tests(name)
+
+
 @pytest.mark.parametrize(
     "name", ["addresses", "functions", "client", "connect", "jobs", "life", "program"]
 )

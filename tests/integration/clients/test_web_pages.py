@@ -199,7 +199,9 @@ def test_connect_reports_why_it_has_failed(tab):
         await gone.deregister();
         const codes = { departed: await codeOf(caller.connect('c')),
                         deaf: await codeOf(caller.connect('b')) };
-        RTCPeerConnection.prototype.addIceCandidate = async () => {};
+        window.RTCPeerConnection = class extends RTCPeerConnection {
+          constructor() { super({ iceTransportPolicy: 'relay' }); }
+        };
         called.on('connection', () => {});
         const answered = () => new Promise((resolve) => {
           const off = caller.nodes.on('message', ({ said }) => {
@@ -207,7 +209,7 @@ def test_connect_reports_why_it_has_failed(tab):
           });
         });
 
-        let answer = answered(), patient = codeOf(caller.connect('b'));
+        let answer = answered(), patient = codeOf(caller.connect('b', { timeout: 8000 }));
         await answer;
         codes.impatient = await codeOf(called.connect('a', { timeout: 100 }));
         codes.patient = await patient;

@@ -1,0 +1,338 @@
+// SPDX-License-Identifier: Apache-2.0
+/* calls.js - all WebRTC calls of one client: decides which call a message or a connect() gets
+ *
+ * A client has one established call with each peer. A new session replaces it only by connecting,
+ * so that a late or repeated offer does no harm. */
+import { AuroraError, invalid } from './error.js';
+import { IceServers } from './ice_servers.js';
+import { warnOfNames } from './query.js';
+import { Call } from './rtc.js';
+import { END_CLOSED, END_UNKNOWN_SESSION, parseSignal, summarize } from './signals.js';
+import { NamedTimers, onAbort } from './timers.js';
+
+/* The default timeout of connect(), and the deadline of incoming calls. */
+const TIMEOUT_MS = 30000;
+/* A connect() with less time than this cannot afford an attempt without relays. */
+const SHORT_TIMEOUT_MS = 10000;
+/* How long connect() waits for an unfinished call that it has not started, which may be dead. */
+const JOIN_MS = 8000;
+/* Bounds the connections that a peer can make one connect() create, by dropping each. */
+const ATTEMPTS_MAX = 10;
+/* Unfinished incoming calls hold connections and relays, and browsers allow about 500 connections.
+ * A caller may have two, because it cannot be known which of two offers is the newer one. */
+const UNFINISHED_MAX = 64;
+const UNFINISHED_PER_PEER_MAX = 2;
+/* Further calls wait without a connection, and replace those that are older than STALE_MS. */
+const QUEUED_MAX = 1024;
+const STALE_MS = 5000;
+/* Older clients do not mark a first offer, so only this memory identifies their ended sessions. */
+const ENDED_MAX = 256;
+const CHANNEL_LIMITS = /** @type {const} */ (['maxRetransmits', 'maxPacketLifeTime']);
+
+/**
+ * @typedef {import('./rtc.js').Channel} Channel
+ * @typedef {import('./signals.js').Relays} Relays
+ * @typedef {import('./signals.js').Signal} Signal
+ * @typedef {ReturnType<typeof parseConnectOptions>} ConnectOptions
+ *
+ * @typedef {object} Request a pending connect()
+ * @property {string} peerId
+ * @property {ConnectOptions} options
+ * @property {Relays} relays for the next session that it starts
+ * @property {number} attemptCount
+ * @property {Call[]} olderCalls those that existed before this request
+ * @property {NamedTimers} timers
+ * @property {(result: Channel | Error) => void} settle
+ * @property {Call} [call]
+ * @property {Channel} [channel]
+ */
+
+/** @param {import('./aurora.js').ConnectOptions} options */
+export function parseConnectOptions(options) {
+  const { label = 'aurora', signal, ordered = true } = options;
+  let { timeout = TIMEOUT_MS } = options;
+  warnOfNames(options, ['timeout', 'label', 'signal', 'ordered', ...CHANNEL_LIMITS]);
+  if (typeof timeout !== 'number' || Number.isNaN(timeout)) {
+    console.warn(`aurora: timeout: must be a number of milliseconds; using ${TIMEOUT_MS}`);
+    timeout = TIMEOUT_MS;
+  }
+  if (signal && !signal.addEventListener) throw invalid('signal', 'must be an AbortSignal');
+  if (typeof ordered !== 'boolean') throw invalid('ordered', 'must be true or false');
+  /** @type {RTCDataChannelInit} */
+  const channel = { ordered };
+  for (const field of CHANNEL_LIMITS) {
+    const value = options[field] ?? null;
+    if (value === null) continue;
+    if (!Number.isInteger(value) || value < 0 || value > 65535)
+      throw invalid(field, 'must be an integer from 0 to 65535');
+    if ('maxRetransmits' in channel) throw invalid(field, 'cannot be combined with maxRetransmits');
+    channel[field] = value;
+  }
+  return { timeout, label, signal, channel };
+}
+
+/** @param {string} peerId @param {string} session @param {{sdp?: string} | null} [description] */
+const sessionKey = (peerId, session, description) =>
+  JSON.stringify([peerId, session, summarize(description).connectionId]);
+
+export class Calls {
+  /** Each peer's calls, the oldest first. @type {Map<string, Call[]>} */
+  #calls = new Map();
+  /** Incoming calls without an open channel. @type {Map<Call, NamedTimers>} */
+  #unfinished = new Map();
+  /** @type {Set<string>} */
+  #ended = new Set();
+  /** @type {Set<Request>} */
+  #requests = new Set();
+  /** @type {Promise<void> | null} */
+  #closed = null;
+  #onLastCallEnd = () => {};
+  #isUpdateDue = false;
+  #environment;
+
+  /**
+   * @param {Omit<import('./negotiation.js').Environment, 'servers'> & {hasWebRtc?: () => boolean,
+   *   accepts: (peerId: string) => boolean, onChannel: (event: {peerId: string, channel: Channel,
+   *   connection: RTCPeerConnection}) => void}} options
+   */
+  constructor(options) {
+    const servers = new IceServers(options.transport.fetchServers, options.timers);
+    this.#environment = { ...options, servers };
+  }
+
+  /** @param {string} peerId */
+  #callsWith(peerId) {
+    return this.#calls.get(peerId) ?? [];
+  }
+
+  get #all() {
+    return [...this.#calls.values()].flat();
+  }
+
+  /** @param {import('./negotiation.js').SessionOptions} options */
+  #add(options) {
+    const { peerId } = options;
+    const call = new Call(this.#environment, options, {
+      onChange: (changed) => this.#onCallChange(changed),
+      onChannel: (channel) =>
+        this.#environment.onChannel({ peerId, channel, connection: channel.connection }),
+    });
+    this.#calls.set(peerId, [...this.#callsWith(peerId), call]);
+    return call;
+  }
+
+  /** @param {Call} call */
+  #onCallChange(call) {
+    const { peerId, session, remoteDescription } = call.negotiation;
+    const calls = this.#callsWith(peerId), index = calls.indexOf(call);
+    if (index < 0) return;
+    if (call.isEstablished || call.isEnded) {
+      this.#unfinished.get(call)?.close();
+      this.#unfinished.delete(call);
+    }
+    if (call.isEnded) {
+      if (calls.length > 1) this.#calls.set(peerId, calls.filter((other) => other !== call));
+      else this.#calls.delete(peerId);
+      this.#ended.add(sessionKey(peerId, session, remoteDescription));
+      if (this.#ended.size > ENDED_MAX) this.#ended.delete([...this.#ended][0]);
+      if (this.#calls.size === 0) this.#onLastCallEnd();
+    } else if (call.negotiation.state === 'connected')
+      for (const older of calls.slice(0, index)) older.negotiation.abandon();
+    this.#scheduleUpdate();
+  }
+
+  /* Runs after the current event, so that it never sees a call in the middle of a change. */
+  #scheduleUpdate() {
+    if (this.#isUpdateDue) return;
+    this.#isUpdateDue = true;
+    queueMicrotask(() => {
+      this.#isUpdateDue = false;
+      this.#startQueuedCalls();
+      for (const request of this.#requests)
+        try {
+          this.#advance(request);
+        } catch (error) { /* the browser has rejected the label, or has no channel left */
+          request.settle(error);
+        }
+    });
+  }
+
+  /* --- Outgoing calls ------------------------------------------------------------------------ */
+
+  /** @param {string} peerId @param {ConnectOptions} options @returns {Promise<Channel>} */
+  connect(peerId, options) {
+    const { timeout, signal } = options;
+    return new Promise((resolve, reject) => {
+      const forgetSignal = onAbort(signal, () => this.#scheduleUpdate());
+      /** @type {Request} */
+      const request = {
+        peerId, options, relays: timeout < SHORT_TIMEOUT_MS ? undefined : 'none', attemptCount: 0,
+        olderCalls: this.#callsWith(peerId), timers: new NamedTimers(this.#environment.timers),
+        settle: (result) => {
+          this.#requests.delete(request);
+          request.timers.close();
+          forgetSignal();
+          if (!(result instanceof Error)) return resolve(result);
+          this.#release(request, result);
+          return reject(result);
+        },
+      };
+      request.timers.set('timeout', timeout, () => request.settle(
+        /** @type {Call} */ (request.call).negotiation.timeoutError(timeout)));
+      this.#requests.add(request);
+      this.#scheduleUpdate();
+    });
+  }
+
+  /** Undoes what a connect() has started, unless another one needs it.
+   * @param {Request} request @param {Error & {code?: string}} [error] */
+  #release(request, error) {
+    const { call, channel } = request;
+    request.call = request.channel = undefined;
+    channel?.close();
+    if (!call?.negotiation.isCaller || call.isEstablished) return;
+    if (![...this.#requests].some((other) => other.call === call))
+      call.negotiation.end(null, error?.code === 'no-path' ? error.message : END_CLOSED);
+  }
+
+  /** Takes a connect() one step further, or throws its error. @param {Request} request */
+  #advance(request) {
+    const { peerId, options } = request;
+    if (this.#closed) throw new AuroraError('aborted', `${peerId}: closed`);
+    if (options.signal?.aborted) throw new AuroraError('aborted', `${peerId}: cancelled`);
+    if (request.call?.isEnded || request.channel?.readyState === 'closed') this.#retry(request);
+    const call = this.#callFor(request);
+    if (call !== request.call) {
+      this.#release(request);
+      request.call = call;
+      const isJoining = !call.negotiation.isCaller || request.olderCalls.includes(call);
+      request.timers.set('join', JOIN_MS, () => {
+        if (isJoining && !call.isEstablished) call.negotiation.abandon();
+      });
+    }
+    if (call.acceptsChannel)
+      request.channel ??= /** @type {Channel} */ (
+        call.negotiation.connection.createDataChannel(options.label, options.channel));
+    if (request.channel?.readyState === 'open') request.settle(request.channel);
+  }
+
+  /** A connect() fails only with an outgoing session that began after it, and with `no-path` only
+   * if that had all relays. Otherwise it tries again. @param {Request} request */
+  #retry(request) {
+    const call = /** @type {Call} */ (request.call), { negotiation, isEstablished } = call;
+    const error = negotiation.error ?? new AuroraError('unavailable', `${request.peerId}: closed`);
+    if (++request.attemptCount >= ATTEMPTS_MAX || error.code === 'aborted') throw error;
+    if (negotiation.isCaller && !isEstablished && !negotiation.isAbandoned) {
+      if (error.code === 'no-path' && negotiation.relays)
+        request.relays = request.relays && negotiation.relays === 'none' ? 'one' : undefined;
+      else if (!request.olderCalls.includes(call)) throw error;
+    }
+    request.call = request.channel = undefined;
+  }
+
+  /** Returns the call to use or to wait for, which may be a new one. @param {Request} request */
+  #callFor({ peerId, relays }) {
+    for (const call of this.#callsWith(peerId)) {
+      if (call.acceptsChannel) return call;
+      if (call.negotiation.isRestartIgnored) call.negotiation.abandon();
+    }
+    const existing = this.#callsWith(peerId).filter((call) => !call.isIdle).at(-1);
+    if (existing) return existing;
+    const session = this.#environment.timers.random().toString(36).slice(2);
+    const call = this.#add({ peerId, session, isCaller: true, relays });
+    call.negotiation.start();
+    return call;
+  }
+
+  /* --- Incoming messages --------------------------------------------------------------------- */
+
+  /** @param {string} peerId @param {{session: string}} received */
+  receive(peerId, received) {
+    const signal = parseSignal(received), { session } = signal;
+    const call = this.#callsWith(peerId).find(({ negotiation }) => negotiation.session === session);
+    if (call) call.negotiation.receive(signal);
+    else if (signal.description) {
+      const end = this.#refusalOf(peerId, signal);
+      if (end) this.#environment.transport.notify(peerId, { session, end });
+      else this.#accept(peerId, signal);
+    }
+  }
+
+  /** @param {string} peerId @param {Signal} signal @returns {string | null} */
+  #refusalOf(peerId, { session, description, round = 1 }) {
+    const { accepts, hasWebRtc } = this.#environment;
+    if (this.#closed) return END_CLOSED;
+    if (description?.type !== 'offer' || round > 1
+        || this.#ended.has(sessionKey(peerId, session, description))) return END_UNKNOWN_SESSION;
+    if (hasWebRtc?.() === false) return 'WebRTC is not available';
+    if ([...this.#requests].some((request) => request.peerId === peerId)) return null;
+    if (!accepts(peerId)) return 'not accepting connections';
+    return this.#unfinished.size < UNFINISHED_MAX + QUEUED_MAX ? null : 'too many incoming calls';
+  }
+
+  /** @param {string} peerId @param {Signal} offer the first of a session */
+  #accept(peerId, offer) {
+    const calls = this.#callsWith(peerId);
+    const crossing = calls.map(({ negotiation }) => negotiation)
+      .find(({ isCaller, remoteDescription }) => isCaller && !remoteDescription);
+    if (crossing?.winsCollision) {
+      crossing.repeat();
+      return;
+    }
+    crossing?.abandon();
+    /* An older client would take any further offer of the previous session for a new call. */
+    const replaced = offer.round === undefined ? calls
+      : calls.filter((call) => this.#unfinished.has(call)).slice(0, 1 - UNFINISHED_PER_PEER_MAX);
+    for (const { negotiation } of replaced) negotiation.abandon();
+
+    const { session, relays } = offer;
+    const call = this.#add({ peerId, session, isCaller: false, relays });
+    const timers = new NamedTimers(this.#environment.timers);
+    timers.set('deadline', TIMEOUT_MS, () => call.negotiation.abandon(END_UNKNOWN_SESSION));
+    this.#unfinished.set(call, timers);
+    call.negotiation.receive(offer);
+    this.#scheduleUpdate();
+  }
+
+  #startQueuedCalls() {
+    const unfinished = [...this.#unfinished];
+    const queued = unfinished.filter(([call]) => call.negotiation.state === 'queued');
+    const stale = unfinished.filter(([, timers]) => !timers.has('stale'))
+      .filter(([call]) => call.negotiation.state !== 'queued');
+    let freeCount = UNFINISHED_MAX - (unfinished.length - queued.length);
+    for (const [call, timers] of queued.slice(0, freeCount + stale.length)) {
+      if (freeCount-- <= 0) stale.shift()?.[0].negotiation.abandon(END_UNKNOWN_SESSION);
+      timers.set('stale', STALE_MS, () => this.#scheduleUpdate());
+      call.negotiation.start();
+    }
+  }
+
+  /* --- Events of the client ------------------------------------------------------------------ */
+
+  /** The computer is online again, perhaps in another network. */
+  onNetworkChange() {
+    for (const { negotiation } of this.#all) negotiation.restart();
+  }
+
+  /** The transport works again, and may have lost messages. */
+  onTransportReady() {
+    for (const { negotiation } of this.#all) negotiation.repeat();
+  }
+
+  /** Ends all calls at once, because the page is being left. */
+  abort() {
+    for (const { negotiation, isEstablished } of this.#all)
+      negotiation.end(new AuroraError('aborted', `${negotiation.peerId}: closed`),
+                      isEstablished ? END_UNKNOWN_SESSION : END_CLOSED);
+  }
+
+  /** Resolves when sent data has arrived, and all calls have ended. @returns {Promise<void>} */
+  close() {
+    return this.#closed ??= new Promise((resolve) => {
+      this.#onLastCallEnd = resolve;
+      this.#environment.servers.close();
+      for (const call of this.#all) call.close();
+      if (this.#calls.size === 0) resolve();
+    });
+  }
+}

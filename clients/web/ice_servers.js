@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+/* ice_servers.js - caches the list of STUN and TURN servers, and selects those of a session */
+import { NamedTimers } from './timers.js';
+
+/* One request serves a burst of calls, and a changed list still takes effect soon. */
+const FRESH_MS = 10000;
+/* How long to wait for a new list if the last one is still valid. After a change of network, the
+ * request may hang on a dead connection. */
+const REFRESH_MS = 500;
+/* A request that gets 429 is repeated after 0.5 to 1.5 times this delay. */
+const RETRY_MS = 1000;
+const RETRIES_MAX = 15;
+
+/** @param {RTCIceServer} server */
+const relayUrlOf = ({ urls }) => [urls].flat().find((url) => /^turns?:/.test(url));
+/** @param {RTCIceServer} server @returns {string | undefined} undefined for a STUN server */
+const relayHostOf = (server) => relayUrlOf(server)?.replace(/^turns?:|(:\d+)?(\?.*)?$/g, '');
+
+export class IceServers {
+  /** @type {RTCIceServer[]} */
+  #servers = [];
+  /** Why the list has no TURN server. @type {string | undefined} */
+  #problem;
+  #fetchedAt = -Infinity;
+  #expiresAt = -Infinity;
+  /** @type {Promise<void> | null} */
+  #refreshing = null;
+  #fetch;
+  #clock;
+  #timers;
+
+  /** @param {() => Promise<any>} fetchServers requests /v1/ice
+   * @param {typeof import('./timers.js').systemTimers} timers */
+  constructor(fetchServers, timers) {
+    this.#fetch = fetchServers;
+    this.#clock = timers;
+    this.#timers = new NamedTimers(timers);
+  }
+
+  /** Never fails, because peers on the same network can connect without any server. */
+  async refresh() {
+    if (Math.abs(this.#clock.now() - this.#fetchedAt) < FRESH_MS) return;
+    await (this.#refreshing ??= new Promise((resolve) => {
+      if (this.#clock.now() < this.#expiresAt) this.#timers.set('refresh', REFRESH_MS, resolve);
+      this.#request(RETRIES_MAX, resolve);
+    }));
+  }
+
+  /** @param {number} retryCount @param {() => void} done */
+  async #request(retryCount, done) {
+    try {
+      const response = await this.#fetch();
+      this.#servers = response.ice_servers ?? [];
+      this.#problem = response.no_turn_because;
+      this.#fetchedAt = this.#clock.now();
+      this.#expiresAt = this.#fetchedAt + 1000 * (response.expires_in ?? Infinity);
+    } catch (error) {
+      this.#problem = error.message;
+      if (error.status === 429 && retryCount > 0) {
+        const delayMs = RETRY_MS * (0.5 + this.#clock.random());
+        this.#timers.set('retry', delayMs, () => this.#request(retryCount - 1, done));
+        return;
+      }
+    }
+    this.#timers.clear('refresh');
+    this.#refreshing = null;
+    done();
+  }
+
+  get #relayHosts() {
+    return [...new Set(this.#servers.map(relayHostOf).filter(Boolean))];
+  }
+
+  /** @param {import('./signals.js').Relays} relays @returns {boolean} */
+  omitsAny(relays) {
+    return relays !== undefined && this.#relayHosts.length > (relays === 'one' ? 1 : 0);
+  }
+
+  /** Shuffles the relays, because browsers prefer the first one.
+   * @param {import('./signals.js').Relays} [relays] @returns {RTCIceServer[]} */
+  select(relays) {
+    const hosts = this.#relayHosts.map((host) => ({ host, rank: this.#clock.random() }))
+      .sort((a, b) => a.rank - b.rank).map(({ host }) => host)
+      .slice(0, relays && { none: 0, one: 1 }[relays]);
+    return [undefined, ...hosts]
+      .flatMap((host) => this.#servers.filter((server) => relayHostOf(server) === host));
+  }
+
+  /** What to tell the user if there is no network path. */
+  get advice() {
+    const url = this.#servers.map(relayUrlOf).find(Boolean);
+    if (url) return `the TURN relay ${url} also failed`;
+    const problem = this.#problem ? ` (${this.#problem})` : '';
+    return `add a TURN server, see docs/addons/webrtc.md${problem}`;
+  }
+
+  close() {
+    this.#timers.close();
+  }
+}

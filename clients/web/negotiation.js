@@ -1,0 +1,443 @@
+// SPDX-License-Identifier: Apache-2.0
+/* negotiation.js - the state machine that sets up one RTCPeerConnection, and keeps it working */
+import { AuroraError, isNodeFault } from './error.js';
+import { END_CLOSED, END_NEGOTIATION_FAILED, END_NO_PATH, END_UNKNOWN_SESSION, summarize,
+         winsCollision } from './signals.js';
+import { NamedTimers } from './timers.js';
+
+/* How long a description waits for candidates, which would otherwise need a message each. */
+const GATHERING_MS = 150;
+/* How long after the answer the caller waits for a path, before it tries more relays. */
+const PATH_MS = { none: 1250, one: 2000 };
+/* The first delays before messages are repeated, after a delivery and after a failure. */
+const REPEAT_MS = 2000;
+const RETRY_MS = 500;
+const BACKOFF_FACTOR = 1.3;
+const BACKOFF_MAX_MS = 15000;
+/* These span over a minute. A node notices much sooner that it delivers to a dead connection. */
+const DELIVERIES_MAX = 10;
+/* After this many deliveries without an answer, the other side probably ignores the offer. */
+const IGNORED_DELIVERIES = 3;
+/* How long an interrupted connection may search for a path: in total, and for each ICE restart. */
+const RECOVERY_MS = 30000;
+const RESTART_MS = 6000;
+
+/**
+ * @typedef {import('./signals.js').Description} Description
+ * @typedef {import('./signals.js').Signal} Signal
+ *
+ * @typedef {object} Transport
+ * @property {() => string} ownId
+ * @property {(peerId: string, signal: Signal) => Promise<unknown>} send
+ * @property {(peerId: string, signal: Signal) => void} notify sends at once, or not at all
+ * @property {() => Promise<any>} fetchServers
+ *
+ * @typedef {object} Environment
+ * @property {Transport} transport
+ * @property {typeof import('./timers.js').systemTimers} timers
+ * @property {(configuration: RTCConfiguration) => RTCPeerConnection} createConnection
+ * @property {import('./ice_servers.js').IceServers} servers
+ *
+ * @typedef {{peerId: string, session: string, isCaller: boolean,
+ *   relays: import('./signals.js').Relays}} SessionOptions
+ */
+
+/** @param {string} peerId */
+export const droppedError = (peerId) =>
+  new AuroraError('unavailable', `${peerId} has dropped the connection`);
+
+/**
+ *     queued --> connecting --> connected <--> interrupted        any state --> ended
+ *
+ * The rule: a session works or ends, whatever happens to its messages.
+ *
+ * 1. The sides complete one round of offer and answer at a time. An offer is repeated until it is
+ *    answered, and a repeated offer gets the same answer. Candidates are repeated until there is a
+ *    path. All repetition stops after DELIVERIES_MAX.
+ * 2. Of two crossing offers, the larger ID's wins. An offer after the first is applied only with
+ *    its answer, so dropping it needs no rollback, after which Chromium rejects Firefox's offers.
+ * 3. A connection that loses its path restarts ICE with all relays, for up to RECOVERY_MS.
+ * 4. A message that cannot be sent never ends a connection that has a path.
+ * 5. A connection never outlives its other half, which its fingerprint identifies.
+ */
+export class Negotiation {
+  /** @type {'queued' | 'connecting' | 'connected' | 'interrupted' | 'ended'} */
+  state = 'queued';
+  /** Null until the servers are known. @type {RTCPeerConnection} */
+  connection = /** @type {any} */ (null);
+  /** The other side's last accepted description. @type {Description | null} */
+  remoteDescription = null;
+  /** False for clients before 1.10.0, which also repeat nothing. */
+  peerSendsRounds = false;
+  /** Why the session has ended. @type {AuroraError | null} */
+  error = null;
+  /** True if it has ended because one side has dropped it, so that a new one may well work. */
+  isAbandoned = false;
+
+  #environment;
+  #onChange;
+  #timers;
+  #resume = () => {};
+  /** Operations on the connection, which run one at a time. @type {Promise<void>} */
+  #tasks = new Promise((resolve) => { this.#resume = () => resolve(undefined); });
+  #completedRounds = 0;
+  #needsOffer = false;
+  #needsRestart = false;
+  /** Our unanswered offer. @type {Signal | null} */
+  #offer = null;
+  /** Our answer, if it completed the last round. @type {Signal | null} */
+  #answer = null;
+  /** The last round's candidates that its description lacks. @type {Signal[]} */
+  #candidates = [];
+  /** Set while a description waits for candidates. @type {(() => void) | null} */
+  #finishGathering = null;
+  /** Messages whose last transmission has failed. @type {WeakSet<Signal>} */
+  #unsent = new WeakSet();
+  /** @type {AuroraError | null} */
+  #sendError = null;
+  #deliveryCount = 0;
+  #failureCount = 0;
+  /** False from an interruption until the result of its first message. */
+  #hasProbedPeer = false;
+
+  /** @param {Environment} environment @param {SessionOptions} options
+   * @param {() => void} onChange called when a public property may have changed */
+  constructor(environment, { peerId, session, isCaller, relays }, onChange) {
+    this.#environment = environment;
+    this.#onChange = onChange;
+    this.#timers = new NamedTimers(environment.timers);
+    this.peerId = peerId;
+    this.session = session;
+    this.isCaller = isCaller;
+    this.relays = relays;
+    this.winsCollision = winsCollision(environment.transport.ownId(), peerId);
+    this.#enqueue(() => environment.servers.refresh());
+    this.#enqueue(() => this.#createConnection());
+  }
+
+  /** Creates the connection, and handles the messages that have arrived so far. */
+  start() {
+    this.state = 'connecting';
+    this.#resume();
+  }
+
+  /** @param {() => any} task is skipped if the session has ended by then */
+  #enqueue(task) {
+    this.#tasks = this.#tasks.then(() => this.state !== 'ended' && task()).catch((cause) => {
+      const reason = `${END_NEGOTIATION_FAILED}: ${cause.message}`;
+      const error = new AuroraError('negotiation-failed', `${this.peerId}: ${reason}`, { cause });
+      this.end(error, reason);
+    });
+  }
+
+  #createConnection() {
+    const { servers, createConnection } = this.#environment;
+    if (this.isCaller && !servers.omitsAny(this.relays)) this.relays = undefined;
+    const connection = createConnection({ iceServers: servers.select(this.relays) });
+    connection.onnegotiationneeded = () => {
+      this.#needsOffer = true;
+      this.#enqueue(() => this.#offerIfNeeded());
+    };
+    connection.onicecandidate = ({ candidate }) => this.#onCandidate(candidate);
+    /* Applications often set `onconnectionstatechange` themselves. */
+    connection.addEventListener('connectionstatechange', () => this.#onConnectionState());
+    this.connection = connection;
+    this.#onChange();
+  }
+
+  /* --- Rounds (rules 1, 2 and 5) ------------------------------------------------------------- */
+
+  /** @param {Signal} signal */
+  receive({ description, round, candidate, end }) {
+    if (end !== undefined) this.#onPeerEnd(end);
+    else if (description) this.#enqueue(() => this.#onDescription(description, round));
+    /* A candidate may be unusable, or of another round, while other candidates work. */
+    else if (candidate)
+      this.#enqueue(() => this.connection.addIceCandidate(candidate).catch(() => {}));
+  }
+
+  async #offerIfNeeded() {
+    if (this.#offer || !(this.#needsOffer || this.#needsRestart)) return;
+    const { session, relays } = this, round = this.#completedRounds + 1;
+    if (round === 1) {
+      await this.#describe((description) => {
+        this.#offer = { session, description, round, relays };
+        this.repeat();
+      });
+      return;
+    }
+    const iceRestart = this.#needsRestart;
+    if (iceRestart) await this.#addRelays();
+    const { sdp = '' } = await this.connection.createOffer({ iceRestart });
+    this.#offer = { session, description: { type: 'offer', sdp }, round };
+    this.repeat();
+  }
+
+  /** Applies our next description, and passes it on with the candidates that appear soon.
+   * @param {(description: Description) => void} send */
+  async #describe(send) {
+    await this.connection.setLocalDescription();
+    if (this.#completedRounds === 0 && this.connection.iceGatheringState !== 'complete')
+      await new Promise((resolve) => {
+        this.#finishGathering = () => resolve(null);
+        this.#timers.set('gathering', GATHERING_MS, this.#finishGathering);
+      });
+    this.#timers.clear('gathering');
+    this.#finishGathering = null;
+    const { type, sdp } = /** @type {Description} */ (this.connection.localDescription);
+    /* At this line, aiortc gives up if it cannot resolve the browser's mDNS candidates. */
+    send({ type, sdp: sdp.replaceAll('a=end-of-candidates\r\n', '') });
+  }
+
+  /** @param {RTCIceCandidate | null} candidate null after the last one */
+  #onCandidate(candidate) {
+    if (!candidate) this.#finishGathering?.();
+    if (!candidate?.candidate || this.#finishGathering) return;
+    const signal = { session: this.session, candidate: candidate.toJSON() };
+    this.#candidates.push(signal);
+    this.#transmit([signal]);
+  }
+
+  /** @param {Description} description @param {number | undefined} sentRound */
+  async #onDescription(description, sentRound) {
+    const received = summarize(description), last = summarize(this.remoteDescription);
+    const isOffer = description.type === 'offer', next = this.#completedRounds + 1;
+    const round = sentRound ?? this.#inferRound(description);
+    if (next === 1) this.peerSendsRounds = sentRound !== undefined;
+    if (round < next) {
+      if (isOffer && sentRound === next - 1 && this.#answer)
+        this.#transmit([this.#answer, ...this.#candidates]);
+    } else if (next > 1 && received.fingerprint !== last.fingerprint) {
+      if (received.fingerprint) this.abandon(END_UNKNOWN_SESSION);
+    } else if (!isOffer) {
+      if (round === next && this.#offer) await this.#onAnswer(this.#offer, description);
+    } else if (round > next || (this.#offer && (this.winsCollision || next === 1))) this.repeat();
+    else await this.#onOffer(description);
+  }
+
+  /** Older clients answer every copy of an offer, so an answer may belong to the previous one.
+   * @param {Description} description @returns {number} */
+  #inferRound(description) {
+    const { remoteDescription, connection: { localDescription } } = this;
+    const [received, offered, local, remote] =
+      [description, this.#offer?.description, localDescription, remoteDescription].map(summarize);
+    const isOld = description.type === 'offer' ? received.version === remote.version
+      : received.sectionCount !== offered.sectionCount
+        || (offered.ufrag !== local.ufrag && received.ufrag === remote.ufrag);
+    const isSameConnection = remoteDescription && received.fingerprint === remote.fingerprint;
+    return this.#completedRounds + (isOld && isSameConnection ? 0 : 1);
+  }
+
+  /** @param {Description} offer */
+  async #onOffer(offer) {
+    const restarts = this.#beginRound(offer);
+    if (restarts) await this.#addRelays();
+    await this.connection.setRemoteDescription(offer);
+    this.#needsOffer = false; /* the connection reports again what this round does not cover */
+    await this.#describe((description) => {
+      this.#answer = { session: this.session, description, round: this.#completedRounds + 1 };
+      this.#completeRound(restarts);
+      this.#transmit([this.#answer]);
+    });
+  }
+
+  /** @param {Signal} offer @param {Description} answer */
+  async #onAnswer(offer, answer) {
+    const restarts = this.#beginRound(answer);
+    if (offer.round !== 1) await this.connection.setLocalDescription(offer.description);
+    this.#needsOffer = false;
+    await this.connection.setRemoteDescription(answer);
+    if (offer.relays)
+      this.#timers.set('path', PATH_MS[offer.relays], () => {
+        if (!this.#hasPath) this.#endWithoutPath();
+      });
+    this.#completeRound(restarts);
+  }
+
+  /** @param {Description} received @returns {boolean} whether the round restarts ICE */
+  #beginRound(received) {
+    const last = this.remoteDescription;
+    const restarts = Boolean(last) && summarize(received).ufrag !== summarize(last).ufrag;
+    this.remoteDescription = received;
+    this.#offer = this.#answer = null;
+    if (restarts) {
+      this.#needsRestart = false;
+      this.#candidates = [];
+    }
+    return restarts;
+  }
+
+  /** @param {boolean} hasRestarted */
+  #completeRound(hasRestarted) {
+    this.#completedRounds++;
+    this.#deliveryCount = this.#failureCount = 0;
+    if (hasRestarted) this.#scheduleRestart();
+    this.#scheduleRepeat();
+    this.#enqueue(() => this.#offerIfNeeded());
+  }
+
+  /* --- Repeating messages (rules 1 and 4) ---------------------------------------------------- */
+
+  /** The messages that the other side may still need. */
+  get #outstanding() {
+    const signals = this.#offer ? [this.#offer] : [];
+    const isFirstAnswer = this.state === 'connecting' && !this.peerSendsRounds;
+    if (this.#answer && (isFirstAnswer || this.#unsent.has(this.#answer)))
+      signals.unshift(this.#answer);
+    const isSearching = !this.#hasPath && !this.#needsRestart;
+    return [...signals, ...this.#candidates.filter((one) => isSearching || this.#unsent.has(one))];
+  }
+
+  /** Sends the outstanding messages now, because they have a new chance to arrive. */
+  repeat() {
+    this.#deliveryCount = this.#failureCount = 0;
+    this.#transmitOutstanding();
+  }
+
+  async #transmitOutstanding() {
+    const rounds = this.#completedRounds;
+    this.#timers.clear('repeat');
+    const isDelivered = await this.#transmit(this.#outstanding);
+    if (rounds !== this.#completedRounds) return;
+    if (isDelivered) this.#deliveryCount++;
+    else this.#failureCount++;
+    this.#onChange();
+  }
+
+  /** @param {Signal[]} signals @returns {Promise<boolean>} whether all were delivered */
+  async #transmit(signals) {
+    if (this.state === 'ended') return false;
+    await Promise.all(signals.map(async (signal) => {
+      const error = await this.#environment.transport.send(this.peerId, signal)
+        .then(() => null, (failure) => failure);
+      this.#unsent[error ? 'add' : 'delete'](signal);
+      if (!signal.description) return;
+      if (error && this.#isFatal(error)) this.end(error);
+      this.#sendError = error;
+      this.#hasProbedPeer = true;
+    }));
+    if (!this.#timers.has('repeat')) this.#scheduleRepeat();
+    return !signals.some((signal) => this.#unsent.has(signal));
+  }
+
+  #scheduleRepeat() {
+    const signals = this.#outstanding;
+    this.#timers.clear('repeat');
+    if (signals.length === 0 || this.#deliveryCount + 1 >= DELIVERIES_MAX) return;
+    const delayMs = signals.some((signal) => this.#unsent.has(signal))
+      ? RETRY_MS * BACKOFF_FACTOR ** this.#failureCount
+      : REPEAT_MS * BACKOFF_FACTOR ** this.#deliveryCount;
+    const jitter = 0.75 + this.#environment.timers.random() / 2;
+    this.#timers.set('repeat', Math.min(delayMs, BACKOFF_MAX_MS) * jitter,
+                     () => this.#transmitOutstanding());
+  }
+
+  /** @param {AuroraError} error why a description was not sent */
+  #isFatal(error) {
+    /* A peer that is unregistered as soon as its path fails has left or crashed. One that is merely
+     * offline expires later, and may return. */
+    if (this.state === 'interrupted') return error.code === 'unknown-peer' && !this.#hasProbedPeer;
+    if (this.state !== 'connecting' || this.#hasPath) return false;
+    /* The node has waited for the recipient's connection before each 503. */
+    return !isNodeFault(error) || (error.status === 503 && this.#sendError?.status === 503);
+  }
+
+  /* --- The network path (rule 3) ------------------------------------------------------------- */
+
+  get #hasPath() {
+    return ['connected', 'completed'].includes(this.connection?.iceConnectionState);
+  }
+
+  /** True if the path has failed, and the other side does not help to find another. */
+  get isRestartIgnored() {
+    return this.state === 'interrupted' && this.#offer !== null
+      && this.#deliveryCount >= IGNORED_DELIVERIES;
+  }
+
+  #onConnectionState() {
+    const { connectionState } = this.connection;
+    if (this.state === 'ended') return;
+    if (connectionState === 'connected') {
+      this.state = 'connected';
+      this.#timers.clear('path', 'restart');
+    } else if (this.state === 'connecting') {
+      if (connectionState === 'failed') this.#endWithoutPath();
+    } else if (this.state === 'connected') {
+      this.state = 'interrupted';
+      this.#hasProbedPeer = false;
+      this.#timers.set('path', RECOVERY_MS, () => this.#endWithoutPath());
+      if (connectionState === 'connecting') this.#scheduleRestart(); /* one is under way */
+      else this.restart();
+    }
+    this.#onChange();
+  }
+
+  #scheduleRestart() {
+    if (this.state === 'interrupted') this.#timers.set('restart', RESTART_MS, () => this.restart());
+  }
+
+  /** Searches for a new path, while the channels stay open. A caller without one starts again. */
+  restart() {
+    if (this.state === 'connecting' && this.isCaller && !this.#hasPath) this.abandon();
+    if (this.state !== 'connected' && this.state !== 'interrupted') return;
+    this.#needsRestart = true;
+    if (this.#offer) this.repeat();
+    else this.#enqueue(() => this.#offerIfNeeded());
+  }
+
+  async #addRelays() {
+    const { servers } = this.#environment;
+    await servers.refresh();
+    this.connection.setConfiguration({ iceServers: servers.select() });
+  }
+
+  /* --- The end of the session ---------------------------------------------------------------- */
+
+  #noPathError() {
+    const { advice } = this.#environment.servers;
+    return new AuroraError('no-path', `no network path to ${this.peerId}: ${advice}`);
+  }
+
+  /** @param {number} ms @returns {AuroraError} why there is no connection after that time */
+  timeoutError(ms) {
+    if (this.#completedRounds > 0) return this.#noPathError();
+    return this.#sendError ?? new AuroraError('timeout', `${this.peerId} did not respond in ` +
+      `${ms} ms: its page may be busy, or suspended in a background tab`);
+  }
+
+  #endWithoutPath() {
+    const error = this.#noPathError();
+    /* A session with more relays follows, and an `end` would fail an older client's connect(). */
+    const hasSuccessor = this.state === 'connecting' && this.isCaller && this.relays;
+    this.end(error, hasSuccessor ? undefined : error.message);
+  }
+
+  /** @param {string} reason */
+  #onPeerEnd(reason) {
+    const code = reason.startsWith(END_NEGOTIATION_FAILED) ? 'negotiation-failed' : 'refused';
+    if (reason === END_UNKNOWN_SESSION) this.abandon();
+    else if (reason === END_CLOSED) this.end(null);
+    else if (END_NO_PATH.test(reason)) this.end(this.#noPathError());
+    else this.end(new AuroraError(code, `${this.peerId}: ${reason}`));
+  }
+
+  /** @param {string} [reason] as for end() */
+  abandon(reason) {
+    if (this.state === 'ended') return;
+    this.isAbandoned = true;
+    this.end(droppedError(this.peerId), reason);
+  }
+
+  /** @param {AuroraError | null} error null if an application has ended the call
+   * @param {string} [reason] is sent to the other side, which otherwise notices the lost path */
+  end(error, reason) {
+    if (this.state === 'ended') return;
+    this.state = 'ended';
+    this.error = error;
+    this.#timers.close();
+    if (reason)
+      this.#environment.transport.notify(this.peerId, { session: this.session, end: reason });
+    this.connection?.close();
+    this.#onChange();
+  }
+}

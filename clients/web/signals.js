@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+/* signals.js - reads the signalling messages of WebRTC calls
+ *
+ * docs/reference/webrtc.md, "Signalling protocol", describes them. */
+import { hexOf } from './identity.js';
+
+/**
+ * @typedef {{type: 'offer' | 'answer', sdp: string}} Description
+ * @typedef {'none' | 'one' | undefined} Relays the TURN servers of a session; undefined means all
+ * @typedef {{session: string, description?: Description, round?: number, relays?: Relays,
+ *   candidate?: RTCIceCandidateInit, end?: string}} Signal
+ */
+
+/* Reasons in `end` messages that have their own error codes. Released clients send and match these
+ * words, so they must not change. */
+export const END_CLOSED = 'closed';
+export const END_UNKNOWN_SESSION = 'unknown session';
+export const END_NEGOTIATION_FAILED = 'negotiation failed';
+export const END_NO_PATH = /(^|: )no network path to /;
+
+/** Returns the well-formed fields of another peer's message.
+ * @param {any} received has a session @returns {Signal} */
+export function parseSignal({ session, description, round, relays, candidate, end }) {
+  if (end !== undefined)
+    return { session, end: typeof end === 'string' ? end : JSON.stringify(end) };
+  const { type, sdp } = description ?? {};
+  if (!['offer', 'answer'].includes(type) || typeof sdp !== 'string')
+    return typeof candidate?.candidate === 'string' ? { session, candidate } : { session };
+  return {
+    session, description: { type, sdp },
+    round: Number.isSafeInteger(round) && round > 0 ? round : undefined,
+    relays: ['none', 'one'].includes(relays) ? relays : undefined,
+  };
+}
+
+/** Returns what identifies a description, its connection and its ICE generation.
+ * @param {{sdp?: string} | null | undefined} description */
+export function summarize(description) {
+  const sdp = description?.sdp ?? '';
+  const [, connectionId, version] = /^o=\S+ (\S+) (\S+)/m.exec(sdp) ?? [];
+  return {
+    connectionId, version,
+    fingerprint: /^a=fingerprint:(.*)/m.exec(sdp)?.[1].toLowerCase(),
+    ufrag: /^a=ice-ufrag:(\S+)/m.exec(sdp)?.[1],
+    sectionCount: sdp.match(/^m=/gm)?.length ?? 0,
+  };
+}
+
+/** Returns true if our offer wins when it crosses the other peer's. Compares the IDs as UTF-8
+ * bytes, so that clients in all languages agree.
+ * @param {string} ownId @param {string} peerId */
+export function winsCollision(ownId, peerId) {
+  const [own, other] = [ownId, peerId].map((id) => hexOf(new TextEncoder().encode(id)));
+  return own > other;
+}

@@ -1,0 +1,331 @@
+// SPDX-License-Identifier: Apache-2.0
+/* calls.test.mjs - tests single rules of WebRTC calls, in simulated time */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { parseConnectOptions } from '../../clients/web/calls.js';
+import { checkContract } from './rtc/contract.mjs';
+import { MockConnection } from './rtc/mock_connection.mjs';
+import { RELAYS, World, errorWith } from './rtc/world.mjs';
+
+const SEED = Number(process.env.SEED ?? 1);
+
+/* Runs a test with both orders of IDs. */
+function testPair(title, play, calleeKind = 'current') {
+  test(`${title} (seed ${SEED})`, async () => {
+    for (const ids of ['ab', 'ba']) {
+      const world = new World(SEED);
+      const [caller, callee] = [world.add(ids[0]), world.add(ids[1], calleeKind)];
+      const advance = (ms) => world.clock.advance(ms);
+      const connect = async (options, from = caller, to = callee) => {
+        const attempt = from.page.connect(to.id, options);
+        while (attempt.ms === undefined && world.clock.now < attempt.at + 60000) await advance(200);
+        await advance(200);
+        return attempt;
+      };
+      await play({ world, caller, callee, advance, connect });
+    }
+  });
+}
+
+const relaysOf = (host) => host.connections.flatMap(({ relays }) => [...relays]);
+const offerOf = (session) => ({ session, round: 1, description: {
+  type: 'offer', sdp: 'o=- 0 1 \r\na=fingerprint:0\r\nm=application\r\na=ice-ufrag:0\r\n' } });
+
+test('the mock connection meets the contract of browsers', async () => {
+  const world = new World(SEED), { page } = world.add('a');
+  let isOver = false;
+  const checking = checkContract(MockConnection.bind(null, page)).finally(() => { isOver = true; });
+  while (!isOver) await world.clock.advance(10);
+  await checking;
+});
+
+/* --- Relays ---------------------------------------------------------------------------------- */
+
+testPair('a direct call takes two messages and no relay', async (pair) => {
+  assert((await pair.connect()).channel);
+  await pair.advance(60000);
+  assert.deepEqual([pair.caller, pair.callee].flatMap(relaysOf), []);
+  assert.equal(pair.world.sent.length, 2);
+});
+
+testPair('relayed calls use one relay each, and spread over all', async ({ world, ...pair }) => {
+  world.needsRelay = true;
+  const attempts = Array.from({ length: 30 }, (_, i) => world.add(`callee-${i}`))
+    .map(({ id }) => pair.caller.page.connect(id));
+  await pair.advance(2000);
+  assert(attempts.every(({ channel }) => channel));
+  assert([...world.connections].every(({ relays }) => relays.size === 1));
+  assert.deepEqual(new Set(relaysOf(pair.caller)), new Set(RELAYS));
+  assert.equal(world.fetchCount, 31, 'each client has requested the servers once');
+});
+
+testPair('any one working relay suffices', async ({ world, connect, caller }) => {
+  world.needsRelay = true;
+  for (let i = 0; i < 12; i++) {
+    world.deadRelays = RELAYS.filter((_, index) => index !== i % 3);
+    const { channel, ms } = await connect({}, caller, world.add(`callee-${i}`));
+    assert(channel && ms < 5000);
+  }
+  world.deadRelays = RELAYS;
+  const { error, ms } = await connect();
+  assert(error.code === 'no-path' && ms < 30000);
+});
+
+testPair('a short timeout gets relays at once', async ({ world, connect }) => {
+  world.needsRelay = true;
+  assert((await connect({ timeout: 1000 })).channel);
+});
+
+testPair('an unmarked offer gets all relays', async ({ connect, caller, callee }) => {
+  await connect({}, callee, caller);
+  assert.deepEqual(new Set(relaysOf(caller)), new Set(RELAYS));
+}, 'released');
+
+testPair('the call of an older client survives lost and refused messages', async (pair) => {
+  const { world, caller, callee } = pair, seen = new Set();
+  world.gatheringMs = 2000;
+  world.faultOf = (signal, from) => signal && from === caller.id && !seen.has(signal)
+    && seen.add(signal) && (signal.candidate ? errorWith('unavailable', 429) : 'lost');
+  const received = [], { receive } = callee.page.calls;
+  callee.page.calls.receive = (from, signal) => received.push(signal) && receive(from, signal);
+  assert((await pair.connect({}, callee, caller)).channel);
+  await pair.advance(10000);
+  for (const route of ['direct', ...RELAYS]) assert(JSON.stringify(received).includes(route));
+}, 'released');
+
+testPair('an older client answers every copy of an offer', async ({ world, ...pair }) => {
+  const { channel } = await pair.connect();
+  world.faultOf = (_, from) => (from === pair.caller.id ? 'repeated' : 'delayed');
+  for (let i = 0; i < 10; i++) {
+    channel.connection.addTransceiver('video');
+    await pair.advance(1000);
+  }
+  await pair.advance(60000);
+  assert.equal(pair.callee.connections[0].getTransceivers().length, 10);
+}, 'released');
+
+/* --- Lost paths ------------------------------------------------------------------------------ */
+
+testPair('a direct call survives moves to networks that need a relay', async (pair) => {
+  const { channel } = await pair.connect();
+  pair.world.needsRelay = true;
+  pair.world.faultOf = (signal) => !signal && errorWith('unreachable');
+  for (const offlineMs of [0, 8000, 25000])
+    for (const firesOnline of [false, true]) {
+      pair.caller.changeNetwork(offlineMs, firesOnline);
+      channel.send(`${offlineMs} ${firesOnline}`);
+      await pair.advance(offlineMs + (offlineMs || firesOnline ? 2000 : 7000));
+      assert.equal(pair.callee.page.channels[0].received.at(-1), `${offlineMs} ${firesOnline}`);
+    }
+});
+
+testPair('an ICE restart that finds no path is repeated', async ({ world, ...pair }) => {
+  const { channel } = await pair.connect();
+  Object.assign(world, { needsRelay: true, deadRelays: RELAYS });
+  pair.caller.changeNetwork(0);
+  await pair.advance(10000);
+  world.deadRelays = [];
+  await pair.advance(60000);
+  assert.equal(channel.readyState, 'open');
+});
+
+testPair('an ignored ICE restart is repeated ten times, and ends nothing', async (pair) => {
+  const { channel } = await pair.connect();
+  pair.caller.page.calls.onNetworkChange();
+  await pair.advance(600000);
+  assert.equal(pair.world.sent.filter(({ signal }) => signal.round === 2).length, 10);
+  assert.equal(channel.readyState, 'open');
+}, 'aiortc');
+
+testPair('connect() replaces a broken call whose ICE restart is ignored', async (pair) => {
+  await pair.connect();
+  pair.caller.changeNetwork(0);
+  await pair.advance(6000);
+  assert((await pair.connect({ timeout: 15000 })).channel);
+}, 'aiortc');
+
+testPair('a call outlives the registration of its peer', async ({ callee, caller, ...pair }) => {
+  const { channel } = await pair.connect();
+  callee.changeNetwork(20000);
+  await pair.advance(12000);
+  callee.isListed = false;
+  await pair.advance(8000);
+  callee.isListed = true;
+  await pair.advance(5000);
+  callee.isListed = false;
+  caller.page.calls.onNetworkChange();
+  await pair.advance(60000);
+  assert.equal(channel.readyState, 'open');
+});
+
+/* --- Why a call ends ------------------------------------------------------------------------- */
+
+const ENDINGS = [
+  ['the other side closes the channel', null, ({ callee }) => callee.page.channels[0].close()],
+  ['the other side closes its client', null, ({ callee }) => callee.page.calls.close()],
+  ['this side closes the connection', null, ({ caller }) => caller.connections[0].close()],
+  ['the other page is reloaded', 'unavailable', ({ callee }) => callee.reload()],
+  ['the other page is left', 'unavailable', ({ callee }) => callee.page.calls.abort()],
+  ['this side sleeps', 'unavailable', ({ caller }) => caller.sleep(45000)],
+  ['the other side sleeps', 'no-path', ({ callee }) => callee.sleep(45000)],
+  ['this page is left', 'aborted', ({ caller }) => caller.page.calls.abort()],
+  ['the other side crashes', 'unknown-peer',
+   ({ callee }) => Object.assign(callee, { isListed: false, network: null })],
+  ['the browser rejects an offer', 'negotiation-failed', ({ caller, callee }) => {
+    caller.connections[0].setRemoteDescription = () => Promise.reject(new Error('no'));
+    callee.connections[0].addTransceiver('video');
+  }],
+  ['close() makes no progress', 'timeout', ({ caller, callee }) => {
+    callee.sleep(45000);
+    caller.page.calls.close();
+  }],
+];
+for (const [event, code, cause] of ENDINGS)
+  testPair(`closeReason is ${code} after ${event}`, async (pair) => {
+    const { channel } = await pair.connect();
+    let reason;
+    channel.onclose = () => { reason = channel.closeReason; };
+    cause(pair);
+    await pair.advance(90000);
+    assert.equal(reason && reason.code, code);
+    assert.equal(pair.world.connections.size, 0);
+  });
+
+testPair('an older client learns that its call ended while it slept', async (pair) => {
+  await pair.connect();
+  pair.callee.sleep(45000);
+  await pair.advance(55000);
+  assert(pair.callee.page.channels[0].sawClose);
+}, 'released');
+
+testPair('close() waits for as long as data makes progress', async ({ caller, ...pair }) => {
+  const { channel } = await pair.connect();
+  for (let i = 0; i < 600; i++) channel.send('a minute in all');
+  let receivedCount;
+  caller.page.calls.close()
+    .then(() => { receivedCount = pair.callee.page.channels[0].received.length; });
+  await pair.advance(61000);
+  assert.deepEqual([receivedCount, caller.page.timers.size, caller.connections], [600, 0, []]);
+});
+
+testPair("the application's own channel keeps the call and its media", async (pair) => {
+  const { channel } = await pair.connect(), sender = { track: 'camera' };
+  sender.replaceTrack = async (track) => { sender.track = track; };
+  channel.connection.getTransceivers = () => [{ sender }];
+  const own = channel.connection.createDataChannel('game');
+  channel.close();
+  await pair.advance(10000);
+  assert.deepEqual([own.readyState, sender.track], ['open', 'camera']);
+  own.close();
+  await pair.advance(300);
+  assert.equal(sender.track, null);
+});
+
+/* --- connect() ------------------------------------------------------------------------------- */
+
+testPair('connect() fails early if the peer cannot be called', async ({ world, ...pair }) => {
+  const failureOf = async (to) => {
+    const { error, ms } = await pair.connect({}, pair.caller, to);
+    return [error.code, Math.floor(ms / 1000)];
+  };
+  pair.callee.page.accepts = false;
+  assert.deepEqual(await failureOf(pair.callee), ['refused', 0]);
+  assert.deepEqual(await failureOf({ id: 'nobody' }), ['unknown-peer', 0]);
+  assert.deepEqual(await failureOf(world.add('c', 'current', { hasWebRtc: () => false })),
+                   ['refused', 0]);
+  world.faultOf = () => errorWith('unavailable', 503);
+  assert.deepEqual(await failureOf(pair.callee), ['unavailable', 10]);
+  world.faultOf = () => 'lost';
+  assert.deepEqual(await failureOf(pair.callee), ['timeout', 30]);
+  assert.equal(world.connections.size + pair.caller.page.timers.size, 0);
+});
+
+testPair('a signal cancels only its own connect()', async ({ world, caller, callee, advance }) => {
+  world.needsRelay = true;
+  for (const hasCompany of [false, true]) {
+    const controller = new AbortController();
+    const cancelled = caller.page.connect(callee.id, { signal: controller.signal });
+    const other = hasCompany && caller.page.connect(callee.id);
+    await advance(500);
+    controller.abort();
+    await advance(1500);
+    assert.equal(cancelled.error.code, 'aborted');
+    assert.equal(world.connections.size, hasCompany ? 2 : 0);
+    assert.deepEqual(callee.page.channels.map(({ label }) => label), other ? [other.label] : []);
+  }
+});
+
+testPair('a peer that drops every session gets a bounded number', async ({ world, ...pair }) => {
+  const { page } = pair.callee;
+  page.receive = (from, { session }) => world.send(page, from, { session, end: 'unknown session' });
+  assert.equal((await pair.connect()).error.code, 'unavailable');
+  assert.equal(world.sent.length, 20);
+});
+
+testPair('options reach the channel', async ({ connect }) => {
+  for (const options of [{ ordered: false, maxRetransmits: 0 }, { maxPacketLifeTime: 50 }]) {
+    const { channel } = await connect(parseConnectOptions(options));
+    for (const [field, value] of Object.entries(options)) assert.equal(channel[field], value);
+  }
+});
+
+test('invalid options are errors, and those that used to work are warnings', (t) => {
+  for (const options of [{ ordered: 0 }, { maxRetransmits: -1 }, { maxPacketLifeTime: 65536 },
+                         { signal: {} }, { maxPacketLifeTime: 1, maxRetransmits: 1 }])
+    assert.throws(() => parseConnectOptions(options),
+                  { code: 'invalid', field: Object.keys(options)[0] });
+  const warn = t.mock.method(console, 'warn', () => {});
+  assert.equal(parseConnectOptions({ reliable: false, timeout: '300' }).timeout, 30000);
+  assert.match(warn.mock.calls.map((call) => call.arguments).join(), /reliable.*timeout: must/);
+});
+
+/* --- Incoming calls -------------------------------------------------------------------------- */
+
+/* Adds a peer that makes offers, and then ignores all messages. */
+function abandonCalls(world, callee, id, count) {
+  world.add(id).page.receive = () => {};
+  for (let i = 0; i < count; i++) callee.page.receive(id, offerOf(String(i)));
+}
+
+testPair('one caller holds two unfinished calls, until the deadline', async (pair) => {
+  abandonCalls(pair.world, pair.callee, 'greedy', 500);
+  assert((await pair.connect()).ms < 1000);
+  assert.equal(pair.callee.connections.length, 3);
+  await pair.advance(30000);
+  assert.deepEqual([pair.callee.connections.length, pair.callee.page.timers.size], [1, 0]);
+});
+
+testPair('many unfinished calls are bounded, and make room', async ({ world, callee, ...pair }) => {
+  for (let i = 0; i < 200; i++) abandonCalls(world, callee, `gone-${i}`, 1);
+  await pair.advance(1000);
+  assert.equal(callee.connections.length, 64);
+  assert((await pair.connect({ timeout: 20000 })).channel);
+  for (let i = 200; i < 1300; i++) abandonCalls(world, callee, `gone-${i}`, 1);
+  assert.equal(world.sent.at(-1).signal.end, 'too many incoming calls');
+});
+
+testPair('a burst of older callers beyond the bound all connect', async ({ world, ...pair }) => {
+  const attempts = Array.from({ length: 100 }, (_, i) => world.add(`c${i}`, 'released'))
+    .map(({ page }) => page.connect(pair.callee.id));
+  await pair.advance(2000);
+  assert(attempts.every(({ channel }) => channel));
+});
+
+testPair('random malformed messages harm no call', async ({ world, caller, callee, ...pair }) => {
+  const { channel } = await pair.connect(), { session } = world.sent[0].signal;
+  const value = () => world.pick([undefined, null, 0, -1, 1, 2, 1e99, '', 'v=0', 'offer', 'answer',
+                                  'none', 'constructor', [], { toString: 1 }]);
+  world.add('other');
+  for (let i = 0; i < 3000; i++) {
+    const signal = {
+      round: value(), relays: value(), candidate: world.pick([value(), { candidate: value() }]),
+      description: world.pick([value(), { type: value(), sdp: value() }]),
+    };
+    callee.page.calls.receive(caller.id, { ...signal, session });
+    callee.page.calls.receive('other', { ...signal, session: String(i >> 2),
+                                         end: world.pick([undefined, value()]) });
+    await pair.advance(10);
+  }
+  await pair.advance(40000);
+  assert.deepEqual([channel.readyState, world.connections.size], ['open', 2]);
+});
