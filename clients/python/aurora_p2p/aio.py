@@ -16,6 +16,7 @@ from dataclasses import dataclass
 from typing import Any, AsyncGenerator, AsyncIterator, Awaitable, Callable, Coroutine, Hashable
 from typing import MutableMapping, TYPE_CHECKING, TypeVar, cast
 
+from .channel import Channel, channel_options
 from .client import AuroraP2PClient
 from .confirmation import Confirmation
 from .errors import AuroraError, AuroraLinkError, AuroraStopped, log
@@ -29,8 +30,7 @@ from .receiving import AsyncReceivedMessage
 from .watch import Event, Watch
 
 if TYPE_CHECKING:
-    from .call import Calls
-    from .channel import Channel
+    from .calls import Calls
 
 T = TypeVar("T")
 
@@ -157,29 +157,38 @@ class AsyncAuroraP2PClient(Hearer):
         return self.sync._answer(function, jobs, self._loop)
 
     async def connect(
-        self, peer_id: str, timeout: float = CONNECT_TIMEOUT_S, label: str = "aurora"
+        self, peer_id: str, timeout: float = CONNECT_TIMEOUT_S, label: str = "aurora", *,
+        ordered: bool = True, max_retransmits: int | None = None,
+        max_packet_life_time: int | None = None,
     ) -> Channel:
         """Opens a WebRTC data channel to another peer, such as a page in a browser. The connection
         is direct and encrypted, and works through most NATs. The other peer receives the channel
         with `on("connection", ...)`.
 
-        Needs aiortc (python3-aiortc on Debian). Raises AuroraLinkError with the reason.
+        ordered: if false, messages may arrive out of order.
+        max_retransmits, max_packet_life_time: how often, or for how many milliseconds, a lost
+            message is sent again. Set at most one of them. Default: no limit.
+
+        Cancel the task to cancel the attempt. Needs aiortc (python3-aiortc on Debian). Raises
+        AuroraLinkError with the reason, and its `code`.
         """
+        options = channel_options(label, ordered, max_retransmits, max_packet_life_time)
         if not self.sync._life.is_made:
             raise AuroraError("connect: call register() first; the other peer needs your ID")
-        return await self._calling().connect(peer_id, timeout, label)
+        return await self._calling().connect(peer_id, timeout, options)
 
     def _calling(self) -> Calls:
         if self._calls is None:
             try:
-                from .call import Calls
+                from .calls import Calls
             except ImportError as error:
                 raise AuroraLinkError(
-                    "WebRTC requires aiortc: apt-get install python3-aiortc, or pip install aiortc"
+                    "WebRTC requires aiortc: apt-get install python3-aiortc, or pip install aiortc",
+                    "no-webrtc",
                 ) from error
             self._calls = Calls(self)
         loop = asyncio.get_running_loop()
-        self.sync._signalled = functools.partial(_soon, loop, self._calls.hear)
+        self.sync._signalled = functools.partial(_soon, loop, self._calls.receive)
         return self._calls
 
     async def connect_to_peer(self, peer: PeerInfo, timeout: float = 10) -> Link:

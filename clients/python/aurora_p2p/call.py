@@ -1,148 +1,226 @@
 # SPDX-License-Identifier: Apache-2.0
-"""WebRTC connections to other peers, with the same handshake as the web client.
+"""One session with another peer: its offers and answers, its connection and its channels.
 
-docs/reference/webrtc.md describes the messages under "Signalling protocol". aiortc has two
-limitations: it cannot withdraw an offer, so a peer whose offer has lost starts again with a new
-connection; and it cannot search for a new path when the network changes.
+docs/reference/webrtc.md has the rules. aiortc cannot search for a new path, so this client makes
+only a session's first offer, ignores ICE restarts, and ends the call when its path fails.
 """
 
 from __future__ import annotations
 
 import asyncio
 import functools
-import secrets
-import weakref
+import re
+import time
 from dataclasses import dataclass, field
-from typing import Any, Coroutine, Mapping, MutableMapping, TYPE_CHECKING
+from typing import Any, Iterator, Mapping, TYPE_CHECKING
 
 import aiortc
 import aiortc.sdp
 
+from . import peer_connection
 from .channel import Channel
 from .errors import AuroraError, AuroraLinkError, log
-from .loop import wait_for
+from .loop import spawn
 
 if TYPE_CHECKING:
-    from .aio import AsyncAuroraP2PClient
+    from .calls import Calls
 
-# Timeout for gathering ICE candidates. Allows for an unresponsive STUN server, which delays this by
-# 5 s, but not for an unresponsive TURN server, which would take far longer.
-GATHERING_MAX_S = 7.0
-CLOSING_MAX_S = 2.0  # how long closing waits for signalling messages
+CLOSING_MAX_S = 2.0  # how long closing waits for the other peer's confirmation, or for a node
 # Closing waits for sent data as long as the other peer keeps acknowledging some. This limit for a
 # pause allows for several retransmissions, which are at least 1 s apart.
 STALLED_MAX_S = 10.0
+REPEAT_S = 2.0  # the first interval between the copies of a description
+REPEAT_MAX_S = 8.0
+DELIVERIES_MAX = 10
+IDLE_S = 3.0  # how long a call outlives its last channel
+REUSE_S = 1.0  # the part of that time in which we may open another channel
+BACKLOG_MAX = 256  # unhandled messages of a session; further ones count as lost
+
+# Reasons in `end` messages that other clients recognize.
+CLOSED, UNKNOWN_SESSION, NEGOTIATION_FAILED = "closed", "unknown session", "negotiation failed: "
+NO_PATH = re.compile(r"(^|: )no network path to ")
 
 Signal = Mapping[str, Any]
-Server = Mapping[str, Any]
 
 
-def _is_relay(server: Server) -> bool:
-    return any(str(url).startswith("turn") for url in server["urls"])
+def round_of(signal: Signal) -> int | None:
+    number = signal.get("round")
+    return number if type(number) is int and number >= 1 else None
 
 
-def _configuration(servers: list[Server]) -> aiortc.RTCConfiguration:
-    return aiortc.RTCConfiguration([
-        aiortc.RTCIceServer(
-            # Skip servers with IPv6 addresses, which aiortc cannot parse.
-            [url for url in server["urls"] if "[" not in url],
-            server.get("username"), server.get("credential"),
-        )
-        for server in servers
-    ])  # fmt: skip
+def _attribute(sdp: str, name: str) -> str:
+    """Returns the first value of an attribute of a description, or an empty string."""
+    return sdp.partition(f"a={name}:")[2].partition("\n")[0].strip()
+
+
+def _intervals() -> Iterator[float]:
+    interval_s = REPEAT_S
+    while True:
+        yield interval_s
+        interval_s = min(interval_s * 1.5, REPEAT_MAX_S)
 
 
 @dataclass(eq=False)
 class Call:
-    """The WebRTC connection to one peer, with its channels. `_servers` are STUN and TURN servers.
-    If there is no TURN server, `_no_relay` is the reason."""
+    """A session. Whatever ends it calls end(), which stops all of its tasks."""
 
     _calls: Calls
     peer_id: str
     session: str
-    _servers: list[Server]
-    _no_relay: str
-    is_answered: bool = False  # an offer has been answered, by us or by the other peer
-    was_connected: bool = False
+    is_incoming: bool
+    relays: Any  # the first offer's field of that name
+    tried_hosts: list[str]  # relays that earlier sessions of the same attempt have used
+    is_started: bool = False
+    is_answered: bool = False
+    is_stalled: bool = False  # an incoming call that is taking too long
+    has_path: bool = False
+    has_opened: bool = False  # a channel has opened
+    is_ended: bool = False
+    is_unknown: bool = False  # the other peer has replied that it does not know the session
+    error: AuroraLinkError | None = None
+    description: Signal | None = None  # our latest message with a description
+    tasks: set[asyncio.Task[None]] = field(default_factory=set)
+    _backlog: asyncio.Queue[Signal] = field(default_factory=lambda: asyncio.Queue(BACKLOG_MAX))
     _connection: Any = None
-    # Channels that are being opened: the future that connect() awaits, and the channel's label.
-    _openings: dict[asyncio.Future[Channel], str] = field(default_factory=dict)
+    _streams: peer_connection.Streams = field(init=False)
+    _round: int = 0
+    _peer_has_rounds: bool = False
+    _remote_sdp: str = ""
+    _candidates: dict[str, Signal] = field(default_factory=dict)
+    _sending: asyncio.Task[None] | None = None
     _channels: set[Channel] = field(default_factory=set)
-    _heard_offer: str = ""
-    _is_ended: bool = False
+    _openings: int = 0
+    _idle_since: float | None = None
 
-    # --- The WebRTC handshake ---
+    # --- Offers and answers ---
 
-    async def repeat(self) -> None:
-        """Sends the current description (again), in case the other peer has missed it."""
-        said = self._connection.localDescription
-        description = {"type": said.type, "sdp": said.sdp}
-        await self._calls.say(self.peer_id, self.session, description=description)
+    def start(self) -> None:
+        self.is_started = True
+        spawn(self._run(), self.tasks)
 
-    async def hear(self, signal: Signal) -> None:
-        """Handles a description or an ICE candidate from the other peer."""
-        description, candidate = signal.get("description"), signal.get("candidate")
-        if isinstance(description, dict):
-            kind, sdp = str(description.get("type")), str(description.get("sdp"))
-            if kind == "offer":
-                await self._answer(sdp)
-            elif self._connection.signalingState == "have-local-offer":
-                self.is_answered = True
-                answer = aiortc.RTCSessionDescription(sdp, kind)
-                await self._connection.setRemoteDescription(answer)
-        elif isinstance(candidate, dict):
-            await self._add(candidate)
+    def receive(self, signal: Signal) -> None:
+        if "end" in signal:
+            self._ended_by_peer(str(signal["end"]))
+        elif not self._backlog.full():
+            self._backlog.put_nowait(signal)
 
-    async def _answer(self, offer: str) -> None:
-        """Handles an offer, whether it is the first or a later one."""
-        connection = self._connection
-        state = "new" if connection is None else connection.signalingState
-        if offer == self._heard_offer:
-            await self.repeat()
+    async def _run(self) -> None:
+        try:
+            await self._create_connection()
+            if not self.is_incoming:
+                relays = {"relays": self.relays} if self.relays else {}
+                await self._describe(await self._connection.createOffer(), 1, **relays)
+                spawn(self._repeat_first_offer(), self.tasks)
+            while True:
+                signal = await self._backlog.get()
+                if isinstance(signal.get("description"), dict):
+                    await self._receive_description(signal["description"], round_of(signal))
+                elif isinstance(signal.get("candidate"), dict):
+                    self._receive_candidate(signal["candidate"])
+        except Exception as error:  # the other peer may have sent anything
+            self.fail("negotiation-failed", f"{NEGOTIATION_FAILED}{error!r:.200}")
+
+    async def _create_connection(self) -> None:
+        servers = self._calls.servers
+        await servers.refresh()
+        relays = [] if self.relays == "none" else servers.relays(self.tried_hosts)
+        self._connection, relay = await peer_connection.create(servers.stun, relays)
+        if relay is not None and relay.host not in self.tried_hosts:
+            self.tried_hosts.append(relay.host)
+        self._connection.on("datachannel", lambda raw: self._calls.announce(self._keep(raw)))
+        self._streams = peer_connection.Streams(
+            self._connection.sctp, self._calls.changed, lambda: self._ended_by_peer(CLOSED)
+        )
+
+    async def _describe(self, description: Any, number: int, **more: Any) -> None:
+        await self._connection.setLocalDescription(description)
+        local = {"type": description.type, "sdp": self._connection.localDescription.sdp}
+        self._round, self.description = number, {"description": local, "round": number, **more}
+
+    async def _receive_description(self, description: Signal, number: int | None) -> None:
+        kind, sdp = description.get("type"), str(description.get("sdp"))
+        fingerprint = _attribute(sdp, "fingerprint").lower()
+        if not self.is_answered:
+            if kind == ("offer" if self.is_incoming else "answer"):
+                await self._complete_first_round(sdp, number)
+            elif kind == "offer" and number != 1:
+                self.repeat()  # we have missed the answer
+        elif fingerprint not in self._remote_sdp.lower():
+            self.fail("unavailable", UNKNOWN_SESSION)
+        elif kind != "offer" or (number is not None and number < self._round):
             return
-        if state == "have-local-offer" and not self._calls.gives_way_to(self.peer_id):
-            return
-        if state == "stable" and _key(offer) != _key(connection.remoteDescription.sdp):
-            # Ignore ICE restarts, which aiortc does not support. The old network path may still
-            # work.
-            return
-        self._heard_offer = offer
-        description = aiortc.RTCSessionDescription(offer, "offer")
-        if state == "stable":
-            await connection.setRemoteDescription(description)
-            await connection.setLocalDescription(await connection.createAnswer())
-        else:
-            await self.describe(description)
+        elif number == self._round or (number is None and sdp == self._remote_sdp):
+            self.repeat()
+        elif _attribute(sdp, "ice-ufrag") == _attribute(self._remote_sdp, "ice-ufrag"):
+            await self._apply("offer", sdp)
+            await self._describe(await self._connection.createAnswer(), number or self._round + 1)
+            self.repeat()
+        # Any other offer is an ICE restart, which is ignored. The old path may still work.
+
+    async def _apply(self, kind: str, sdp: str) -> None:
+        self._remote_sdp = sdp
+        await self._connection.setRemoteDescription(aiortc.RTCSessionDescription(sdp, kind))
+
+    async def _complete_first_round(self, sdp: str, number: int | None) -> None:
+        if "m=application" not in sdp:
+            raise ValueError("the description has no data channel")
+        self._peer_has_rounds = number is not None
+        await self._apply("offer" if self.is_incoming else "answer", sdp)
+        dtls = self._connection.sctp.transport
+        dtls.on("statechange", self._transport_changed)
+        dtls.transport.on("statechange", self._transport_changed)
+        if self.is_incoming:
+            await self._describe(await self._connection.createAnswer(), 1)
+            self.repeat()
+            if number is None:
+                spawn(self._repeat_first_answer(), self.tasks)
         self.is_answered = True
-        await self.repeat()
+        for candidate in self._candidates.values():
+            spawn(self._add_candidate(candidate), self.tasks)
+        self._calls.changed()
 
-    async def describe(self, offer: aiortc.RTCSessionDescription | None = None) -> None:
-        """Creates a new connection, and its description with all ICE candidates. If that fails,
-        retries without TURN servers, since a single broken one makes it fail."""
-        fault: BaseException | None = None
-        direct = [server for server in self._servers if not _is_relay(server)]
-        for servers in [self._servers, direct] if direct != self._servers else [direct]:
-            connection = aiortc.RTCPeerConnection(_configuration(servers))
-            before, self._connection = self._connection, connection
-            if before is not None:
-                await before.close()
-            connection.on("datachannel", lambda raw: self._calls.opened(self._keep(raw)))
-            connection.on("connectionstatechange", functools.partial(self._changed, connection))
+    def repeat(self) -> None:
+        """Sends our latest description, in place of a copy that still waits for the rate limit."""
+        assert self.description is not None
+        if self._sending is not None:
+            self._sending.cancel()
+        sending = self._calls.try_send(self.peer_id, self.session, self.description)
+        self._sending = spawn(sending, self.tasks)
+
+    async def _repeat_first_offer(self) -> None:
+        """A refusal fails the call, and so does a peer that has never been reachable. After any
+        other error, the offer counts as lost."""
+        assert self.description is not None
+        deliveries, intervals = 0, _intervals()
+        while not self._remote_sdp and deliveries < DELIVERIES_MAX:
             try:
-                if offer is not None:
-                    await connection.setRemoteDescription(offer)
-                for opening in self._openings:
-                    self._open(opening)
-                made = connection.createOffer() if offer is None else connection.createAnswer()
-                gathering = connection.setLocalDescription(await made)
-                await wait_for(gathering, GATHERING_MAX_S)
-                return
-            except Exception as error:  # aiortc raises many types of errors
-                log.info("%s: %r with %s", self.peer_id, error, servers)
-                fault = error
-        raise AuroraLinkError(f"{self.peer_id}: cannot set up the connection: {fault!r}")
+                await self._calls.send(self.peer_id, self.session, self.description)
+                deliveries += 1
+            except AuroraError as error:
+                status = getattr(error, "status", 0)
+                is_final = not error.may_succeed_elsewhere or (status == 503 and deliveries == 0)
+                if is_final and not self._remote_sdp:
+                    code = {404: "unknown-peer", 503: "unavailable"}.get(status, "refused")
+                    failure = self._error(code, str(error))
+                    failure.__cause__ = error
+                    self.end(failure)
+            await asyncio.sleep(next(intervals))
 
-    async def _add(self, candidate: Mapping[str, Any]) -> None:
+    async def _repeat_first_answer(self) -> None:
+        for interval_s in _intervals():  # bounded by the deadline of incoming calls
+            await asyncio.sleep(interval_s)
+            if self.has_path:
+                return
+            self.repeat()
+
+    def _receive_candidate(self, candidate: Signal) -> None:
+        text = str(candidate.get("candidate"))
+        if not self.has_path and text not in self._candidates:
+            self._candidates[text] = candidate
+            if self.is_answered:  # in its own task, because an mDNS name can take a second
+                spawn(self._add_candidate(candidate), self.tasks)
+
+    async def _add_candidate(self, candidate: Signal) -> None:
         try:
             found = aiortc.sdp.candidate_from_sdp(str(candidate["candidate"]).partition(":")[2])
             found.sdpMid = candidate.get("sdpMid")
@@ -153,235 +231,164 @@ class Call:
 
     # --- Data channels ---
 
-    def open(self, label: str) -> asyncio.Future[Channel]:
-        opening = asyncio.get_running_loop().create_future()
-        self._openings[opening] = label
-        if self._connection is not None:
-            self._open(opening)
-        return opening
+    @property
+    def _lingers(self) -> bool:
+        """True if both sides keep the call for IDLE_S after its last channel."""
+        return self._peer_has_rounds and not self._connection.getTransceivers()
 
-    def _open(self, opening: asyncio.Future[Channel]) -> None:
-        raw = self._connection.createDataChannel(self._openings[opening])
+    @property
+    def is_viable(self) -> bool:
+        """True if connect() should use this call or wait for it, instead of starting another."""
+        if self._idle_since is not None:
+            return time.monotonic() - self._idle_since < REUSE_S
+        return self.has_opened or (self.is_started and not self.is_stalled)
 
-        def opened() -> None:
-            del self._openings[opening]
-            channel = self._keep(raw)
+    @property
+    def is_ready(self) -> bool:
+        """True if there is a path, and the other peer is not about to end the call."""
+        if self.has_opened and not self._lingers:
+            return any(channel.is_open for channel in self._channels)
+        return self.has_opened or (self.has_path and not self.is_incoming)
+
+    async def open(self, options: Mapping[str, Any]) -> Channel | None:
+        """Opens a channel. Returns None if the call ends first."""
+        opening: asyncio.Future[Channel] = asyncio.get_running_loop().create_future()
+        raw = self._connection.createDataChannel(**options)
+        raw.once("open", functools.partial(self._opened, raw, opening))
+        raw.on("close", self._calls.changed)
+        self._openings += 1
+        try:
+            for interval_s in _intervals():
+                if await self._calls.wait(
+                    lambda: self.is_ended or raw.readyState != "connecting", interval_s
+                ):
+                    break
+                if self._peer_has_rounds:
+                    self.repeat()  # if the peer has restarted, its reply ends this call
+            if not opening.done() and not self.is_ended:
+                raise self._error("refused", "the peer closed the channel before it opened")
+            return opening.result() if opening.done() else None
+        except asyncio.CancelledError:
             if opening.done():
-                channel.close()  # connect() has timed out in the meantime
-            else:
-                opening.set_result(channel)
+                opening.result().close()
+            raise
+        finally:
+            opening.cancel()
+            self._openings -= 1
+            self._check_idle()
 
-        raw.on("open", opened)
+    def _opened(self, raw: Any, opening: asyncio.Future[Channel]) -> None:
+        self._streams.advance_past(raw.id)
+        channel = self._keep(raw)
+        if opening.cancelled():
+            channel.close()  # not earlier, because aiortc cannot close a channel that is opening
+        else:
+            opening.set_result(channel)
 
     def _keep(self, raw: Any) -> Channel:
         channel = Channel(self.peer_id, raw, self._closed)
+        channel.close_reason = self.error
         self._channels.add(channel)
+        self._idle_since = None
+        if not self.has_opened and not self.is_ended:
+            self.has_opened = True
+            self._calls.replace_older(self)
+        self._calls.changed()
         return channel
 
     def _closed(self, channel: Channel) -> None:
         self._channels.discard(channel)
-        if not self._channels and not self._openings:
-            self._calls.end(self)
+        self._check_idle()
+        self._calls.changed()
 
-    # --- Closing the connection ---
-
-    def _changed(self, connection: Any) -> None:
-        self.was_connected |= connection.connectionState == "connected"
-        if connection is self._connection and connection.connectionState in ("failed", "closed"):
-            self._calls.end(self, self.why_not())
-
-    def why_not(self) -> AuroraLinkError:
-        """Returns an error that explains why no channel could be opened, with a hint."""
-        if not self.is_answered:
-            return AuroraLinkError(f"{self.peer_id}: the peer is online but did not respond")
-        relay = "the TURN relay also failed"
-        if not any(map(_is_relay, self._servers)):
-            relay = f"add a TURN server ({self._no_relay})"
-        return AuroraLinkError(f"{self.peer_id}: no network path to the peer: {relay}")
-
-    async def end(self, why: AuroraError | None, is_told: bool) -> None:
-        """Closes the connection and its channels. Later calls do nothing."""
-        if self._is_ended:
+    def _check_idle(self) -> None:
+        if self._channels or not self.has_opened or self.is_ended or self._idle_since is not None:
             return
-        self._is_ended = True
+        if self._lingers:
+            self._idle_since = time.monotonic()
+            spawn(self._end_when_idle(self._idle_since), self.tasks)
+        elif not self._openings:
+            self.end(reason=CLOSED)
+
+    async def _end_when_idle(self, since: float) -> None:
+        await asyncio.sleep(IDLE_S)
+        if self._idle_since == since:
+            self.end()
+
+    # --- Ending the call ---
+
+    def _transport_changed(self) -> None:
+        dtls = self._connection.sctp.transport
+        if dtls.state == "closed" and peer_connection.is_closed_by_peer(self._connection):
+            self._ended_by_peer(CLOSED)
+        elif {dtls.state, dtls.transport.state} & {"closed", "failed"}:
+            self.fail("no-path", self.no_path())
+        elif dtls.transport.state == "completed":
+            self.has_path = True
+            self._calls.changed()
+
+    def no_path(self) -> str:
+        servers = self._calls.servers
+        if self.has_opened:
+            hint = "the path has failed"
+        elif servers.relays():
+            hint = "the TURN relay also failed"
+        else:
+            hint = f"add a TURN server ({servers.no_relay_because})"
+        return f"no network path to the peer: {hint}"
+
+    def _error(self, code: str, text: str) -> AuroraLinkError:
+        return AuroraLinkError(f"{self.peer_id}: {text}", code)
+
+    def _ended_by_peer(self, reason: str) -> None:
+        self.is_unknown |= reason == UNKNOWN_SESSION
+        if reason in (CLOSED, UNKNOWN_SESSION):
+            code = "unavailable"
+        elif reason.startswith(NEGOTIATION_FAILED):
+            code = "negotiation-failed"
+        else:
+            code = "no-path" if NO_PATH.search(reason) else "refused"
+        self.end(self._error(code, reason))
+
+    def fail(self, code: str, reason: str) -> None:
+        self.end(self._error(code, reason), reason)
+
+    def end(self, error: AuroraLinkError | None = None, reason: str | None = None) -> None:
+        """Ends the call once. Open channels get `error`, and the other peer gets `reason`."""
+        if self.is_ended:
+            return
+        self.is_ended, self.error = True, error
+        log.debug("%s: session %s has ended: %s", self.peer_id, self.session, error)
+        for channel in self._channels:
+            if channel.raw.readyState == "open":
+                channel.close_reason = error
+        for task in self.tasks:
+            task.cancel()
+        self._calls.remove(self)
+        spawn(self._release(reason), self._calls.endings)
+
+    async def _release(self, reason: str | None) -> None:
         try:
-            await self._finish(why, is_told)
+            if self.tasks:
+                await asyncio.wait(set(self.tasks))
+            # The reason goes first, because a closed connection only means "unavailable".
+            if reason is not None and (self.is_incoming or self.description is not None):
+                sending = self._calls.send_end(self.peer_id, self.session, reason)
+                await asyncio.wait({sending}, timeout=CLOSING_MAX_S)
         finally:
             if self._connection is not None:
-                await self._connection.close()
-
-    async def _finish(self, why: AuroraError | None, is_told: bool) -> None:
-        """Waits until sent data has arrived, fails pending connect() calls, and notifies the other
-        peer."""
-        if why is None:
-            await asyncio.gather(*(channel.arrived(STALLED_MAX_S) for channel in self._channels))
-        for opening in self._openings:
-            if not opening.done():
-                opening.set_exception(why or AuroraLinkError(f"{self.peer_id}: closed"))
-        if is_told:
-            try:
-                saying = self._calls.say(self.peer_id, self.session, end=str(why or "closed"))
-                await wait_for(saying, CLOSING_MAX_S)
-            except (AuroraError, asyncio.TimeoutError) as error:
-                # Harmless: the other peer notices anyway that the connection has closed.
-                log.info("%s: %r", self.peer_id, error)
-
-
-def _key(sdp: str) -> str:
-    """Returns the ICE user name in a description. It changes when a peer searches for a new
-    path."""
-    return sdp.partition("a=ice-ufrag:")[2].partition("\n")[0].strip()
-
-
-@dataclass(eq=False)
-class Calls:
-    """All WebRTC connections of one client, in one event loop. Either side can open them.
-
-    The event `on_connection` reports channels opened by other peers. Without a callback for it, the
-    client refuses them.
-    """
-
-    _client: AsyncAuroraP2PClient
-    _calls: dict[str, Call] = field(default_factory=dict)
-    # One lock per peer, to handle its signalling messages one at a time and in order.
-    _turns: MutableMapping[str, asyncio.Lock] = field(default_factory=weakref.WeakValueDictionary)
-    _tasks: set[asyncio.Task[None]] = field(default_factory=set)
-    _endings: set[asyncio.Task[None]] = field(default_factory=set)  # tasks that run Call.end()
-    _is_closed: bool = False
-
-    # --- Methods that Call uses ---
-
-    async def say(self, peer_id: str, session: str, **what: Any) -> None:
-        """Sends a signalling message, and retries through the next node if one fails."""
-        signal = {"rtc": {"session": session, **what}}
-        try:
-            await self._client.send(peer_id, signal)
-        except AuroraError as error:
-            if not error.may_succeed_elsewhere:
-                raise
-            await self._client.send(peer_id, signal)
-
-    def gives_way_to(self, peer_id: str) -> bool:
-        """Returns true if our offer loses to the other peer's. Compares the ids as bytes, so that
-        clients in all languages agree."""
-        return self._client.peer_id.encode("utf-8") < peer_id.encode("utf-8")
-
-    def opened(self, channel: Channel) -> None:
-        """Reports a channel that the other peer has opened."""
-        if not self._client._callbacks.listed["on_connection"]:
-            channel.close()
-        self._client._callbacks.fire("on_connection", channel)
-
-    def end(self, call: Call, why: AuroraError | None = None, is_told: bool = True) -> None:
-        if self._calls.get(call.peer_id) is call:
-            del self._calls[call.peer_id]
-        self._begin_task(call.end(why, is_told), self._endings)
-
-    @staticmethod
-    def _begin_task(work: Coroutine[Any, Any, None], tasks: set[asyncio.Task[None]]) -> None:
-        task = asyncio.ensure_future(work)
-        tasks.add(task)
-        task.add_done_callback(tasks.discard)
-
-    # --- Outgoing calls ---
-
-    async def connect(self, peer_id: str, timeout: float, label: str) -> Channel:
-        try:
-            return await wait_for(self._connect(peer_id, label), timeout)
-        except asyncio.TimeoutError:
-            call = self._calls.get(peer_id)
-        if call is None:
-            raise AuroraLinkError(f"{peer_id}: no connection within {timeout:g} s")
-        why = call.why_not()
-        if not call.was_connected:
-            self.end(call, why)
-        raise why
-
-    async def _connect(self, peer_id: str, label: str) -> Channel:
-        async with self._turn(peer_id):
-            call = self._calls.get(peer_id)
-            if call is not None:
-                opening = call.open(label)
-            else:
-                call = await self._begin(peer_id, secrets.token_hex(8))
-                opening = call.open(label)
-                try:
-                    await call.describe()
-                    await call.repeat()
-                except BaseException as error:
-                    opening.cancel()
-                    self.end(call, is_told=False)
-                    if isinstance(error, AuroraError):
-                        raise AuroraLinkError(f"{peer_id}: {error}") from error
-                    raise
-        return await opening
-
-    def _turn(self, peer_id: str) -> asyncio.Lock:
-        return self._turns.setdefault(peer_id, asyncio.Lock())
-
-    async def _begin(self, peer_id: str, session: str) -> Call:
-        servers: list[Server] = []  # without any, only peers on the same network can connect
-        try:
-            asking = functools.partial(self._client.sync._nodes.ask, "GET", "/v1/ice")
-            answer = await self._client._run(asking)
-            servers = [{**one, "urls": list(one["urls"])} for one in answer["ice_servers"]]
-            no_relay = str(answer.get("no_turn_because") or "none is registered")
-        except (AuroraError, KeyError, TypeError) as error:
-            no_relay = str(error)
-        self._calls[peer_id] = call = Call(self, peer_id, session, servers, no_relay)
-        return call
-
-    # --- Incoming calls ---
-
-    def hear(self, sender: str, signal: Signal) -> None:
-        """Handles a signalling message from another peer."""
-        if not self._is_closed:
-            self._begin_task(self._hear(sender, signal), self._tasks)
-
-    async def _hear(self, sender: str, signal: Signal) -> None:
-        async with self._turn(sender):
-            call = None
-            try:
-                call = await self._call_of(sender, signal)
-                if call is not None and "end" in signal:
-                    why = AuroraLinkError(f"{sender}: {signal['end']}")
-                    self.end(call, why, is_told=False)
-                elif call is not None:
-                    await call.hear(signal)
-            except Exception as error:  # the other peer may have sent anything
-                log.info("%s: %r", sender, error)
-                if call is not None:
-                    self.end(call, AuroraLinkError(f"{sender}: {error}"))
-
-    async def _call_of(self, sender: str, signal: Signal) -> Call | None:
-        """Returns the call that a message belongs to. An offer may start a new one."""
-        session, description = str(signal.get("session")), signal.get("description")
-        call = self._calls.get(sender)
-        if call is not None and call.session == session:
-            return call
-        if not isinstance(description, dict) or description.get("type") != "offer":
-            return None  # a late message for a call that has ended
-        if call is not None and not call.is_answered:  # both peers called at the same time
-            if not self.gives_way_to(sender):
-                await call.repeat()
-                return None
-            call.session = session
-            return call
-        if call is not None:
-            self.end(call, is_told=False)  # a new session: the other peer has restarted
-        if self._client._callbacks.listed["on_connection"]:
-            return await self._begin(sender, session)
-        await self.say(sender, session, end="not accepting connections")
-        return None
+                self._streams.stop_repeating()
+                await peer_connection.close(self._connection)
 
     async def close(self) -> None:
-        """Closes all connections, notifies the other peers, and refuses new connections."""
-        self._is_closed = True
-        if self._tasks:  # these may still add calls
-            await asyncio.wait(set(self._tasks), timeout=CLOSING_MAX_S)
-        for task in self._tasks:
-            task.cancel()
-        for call in list(self._calls.values()):
-            self.end(call)
-        if self._endings:
-            await asyncio.wait(set(self._endings))
+        """Delivers the sent data and closes each channel, so that the other peer sees no error."""
+        await asyncio.gather(*(channel.arrived(STALLED_MAX_S) for channel in self._channels))
+        for channel in list(self._channels):
+            if not self.is_ended and not channel._unacknowledged_bytes():
+                channel.raw.close()
+        is_confirmed = self.has_opened and await self._calls.wait(
+            lambda: self.is_ended or not (self._channels or self._streams.half_closed),
+            CLOSING_MAX_S,
+        )
+        error = self._error("timeout", "close() gave up waiting, so sent data may be lost")
+        self.end(error, None if is_confirmed else CLOSED)

@@ -12,20 +12,49 @@ from .errors import AuroraArgumentError, AuroraLinkError
 MESSAGE_MAX_BYTES = 64 * 1024  # the largest message that all browsers accept
 AHEAD_MAX_BYTES = 1024 * 1024  # send() blocks while the send buffer holds more than this
 LOOK_S = 0.01  # how often to check the send buffer
+LIMIT_MAX = 65535  # of retransmissions and of a message's lifetime, as in browsers
+
+
+def channel_options(
+    label: str, ordered: bool, max_retransmits: int | None, max_packet_life_time: int | None
+) -> dict[str, Any]:
+    """Checks the options of connect(), and returns them with aiortc's names."""
+    if not isinstance(label, str):
+        raise AuroraArgumentError(f"label: must be a string, not {label!r}")
+    if not isinstance(ordered, bool):
+        raise AuroraArgumentError(f"ordered: must be True or False, not {ordered!r}")
+    limits = {"max_retransmits": max_retransmits, "max_packet_life_time": max_packet_life_time}
+    for name, value in limits.items():
+        if value is not None and (type(value) is not int or not 0 <= value <= LIMIT_MAX):
+            raise AuroraArgumentError(
+                f"{name}: must be a whole number from 0 to {LIMIT_MAX}, not {value!r}"
+            )
+    if None not in limits.values():
+        raise AuroraArgumentError("max_retransmits: cannot be combined with max_packet_life_time")
+    if max_packet_life_time == 0:  # aiortc would take this for no limit
+        max_retransmits, max_packet_life_time = 0, None
+    return {
+        "label": label, "ordered": ordered, "maxRetransmits": max_retransmits,
+        "maxPacketLifeTime": max_packet_life_time,
+    }
 
 
 class Channel:
     """A data channel. It stays open until either side closes it, or the connection breaks.
 
     `async for message in channel` iterates over messages until the channel is closed. Messages are
-    str or bytes, as they were sent, and arrive complete and in order. `raw` is aiortc's
+    str or bytes, as they were sent, and by default all arrive, in order. `raw` is aiortc's
     RTCDataChannel.
+
+    Once the channel has closed, `close_reason` is None if either program has closed the channel or
+    its client. Otherwise, it is an AuroraLinkError whose `code` names the cause.
     """
 
     def __init__(self, peer_id: str, raw: Any, closed: Callable[[Channel], None]) -> None:
         self.peer_id = peer_id
         self.label: str = raw.label
         self.raw = raw
+        self.close_reason: AuroraLinkError | None = None
         self._told_closed = closed
         self._arrived: asyncio.Queue[str | bytes | None] = asyncio.Queue()
         self._closing: asyncio.Future[None] | None = None
@@ -48,7 +77,7 @@ class Channel:
         while self.is_open and self.raw.bufferedAmount > AHEAD_MAX_BYTES:
             await asyncio.sleep(LOOK_S)
         if not self.is_open:
-            raise AuroraLinkError(f"{self.peer_id}: the channel is closed")
+            raise self._closed_error() from self.close_reason
         self.raw.send(data)
 
     async def receive(self) -> str | bytes:
@@ -57,8 +86,12 @@ class Channel:
         message = await self._arrived.get()
         if message is None:
             self._arrived.put_nowait(None)  # wakes the next task that waits in receive()
-            raise AuroraLinkError(f"{self.peer_id}: the channel is closed")
+            raise self._closed_error() from self.close_reason
         return message
+
+    def _closed_error(self) -> AuroraLinkError:
+        code = self.close_reason.code if self.close_reason else None
+        return AuroraLinkError(f"{self.peer_id}: the channel is closed", code)
 
     def __aiter__(self) -> Channel:
         return self

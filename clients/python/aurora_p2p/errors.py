@@ -55,7 +55,14 @@ class AuroraIdentityError(AuroraError):
 
 
 class AuroraLinkError(AuroraError):
-    """A direct connection to a peer, or the port for such connections, could not be opened."""
+    """A direct connection to a peer, or the port for such connections, could not be opened.
+
+    For WebRTC, `code` names the cause, such as "no-path"; see docs/reference/webrtc.md.
+    """
+
+    def __init__(self, message: str, code: str | None = None) -> None:
+        super().__init__(message)
+        self.code = code
 
 
 class AuroraRefused(AuroraError):

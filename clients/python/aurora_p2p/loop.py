@@ -105,6 +105,14 @@ async def within(seconds: float | None, work: Awaitable[T], fault: Callable[[], 
         raise AuroraTimeout(fault()) from None
 
 
+def spawn(work: Awaitable[T], tasks: set[asyncio.Task[Any]]) -> asyncio.Task[T]:
+    """Starts a task, and keeps it in `tasks` until it is done."""
+    task = asyncio.ensure_future(work)
+    tasks.add(task)
+    task.add_done_callback(tasks.discard)
+    return task
+
+
 class Changing:
     """A condition variable for tasks of one event loop."""
 
@@ -118,12 +126,15 @@ class Changing:
             found = holds()
             if found:
                 return found
-            change = asyncio.get_running_loop().create_future()
-            self._waiting[change] = None
-            try:
-                await change
-            finally:
-                del self._waiting[change]
+            await self.next_change()
+
+    async def next_change(self) -> None:
+        change = asyncio.get_running_loop().create_future()
+        self._waiting[change] = None
+        try:
+            await change
+        finally:
+            del self._waiting[change]
 
     def changed(self) -> None:
         """Wakes all tasks that are waiting for a change."""

@@ -2,19 +2,27 @@
 """WebRTC data channels of the Python client, between two programs and with a page in Chromium."""
 
 import asyncio
+import base64
 import contextlib
+import hmac
 import os
+import ssl
+import subprocess
+import time
 
 import pytest
 
 import pages
+from coturn import coturn  # noqa: F401 (a fixture)
 from harness import secret_file
 from own_network import own_network  # noqa: F401 (a fixture)
 from python_stage import no_thread_is_left, unused_port
-from aurora_p2p import AsyncAuroraP2PClient, AuroraLinkError
+from aurora_p2p import AsyncAuroraP2PClient, AuroraArgumentError, AuroraLinkError
+from aurora_p2p import AuroraRefused, AuroraUnavailable
 
 pytest.importorskip("aiortc", reason="aiortc is not installed (.ci/packages test)")
 call = pytest.importorskip("aurora_p2p.call")
+calls = pytest.importorskip("aurora_p2p.calls")
 
 pytestmark = [
     pytest.mark.extended("needs a browser"),
@@ -31,7 +39,9 @@ def ends():
 
 @contextlib.asynccontextmanager
 async def peers(nodes, *names):
-    """Yields clients with these names, each at its own node, registered and ready for calls."""
+    """Yields clients with these names, each at its own node, registered and ready for calls. Checks
+    that they leave no task behind."""
+    before = asyncio.all_tasks()
     async with contextlib.AsyncExitStack() as stack:
         made = []
         for node, name in zip(nodes, names):
@@ -43,6 +53,8 @@ async def peers(nodes, *names):
             while set(names) - set(node.peers()) or node.metric("aurora_http_connects") < 1:
                 await asyncio.sleep(0.01)
         yield made
+    if left := asyncio.all_tasks() - before:
+        assert not (await asyncio.wait(left, timeout=20))[1]
 
 
 async def test_one_call_opens_a_channel_to_a_peer_at_another_node(cluster):
@@ -124,7 +136,7 @@ async def test_close_gives_up_on_a_recipient_that_receives_nothing(cluster, monk
         release = pause(answering)
         await channel.send("never acknowledged")
         await one.close()
-        assert channel.raw.readyState == "closed"
+        assert channel.raw.readyState == "closed" and channel.close_reason.code == "timeout"
         release()
         assert [message async for message in answering] in ([], ["never acknowledged"])
 
@@ -152,7 +164,7 @@ async def test_whatever_others_say_to_connect_harms_nobody(cluster):
         for signal in nonsense:
             await one.send("two", {"rtc": signal})
         channel = await one.connect("two")
-        session = one._calls._calls["two"].session
+        session = one._calls._calls["two"][0].session
         for signal in nonsense[3:6]:
             await one.send("two", {"rtc": {**signal, "session": session}})
         await channel.send("hello")
@@ -173,17 +185,426 @@ async def test_a_connection_that_cannot_be_says_why(cluster):
         assert [message async for message in channel] == []
 
 
-async def test_a_relay_that_is_gone_spoils_nothing(cluster, tmp_path, monkeypatch):
+async def test_a_relay_that_is_gone_spoils_nothing(cluster, tmp_path):
     cluster.options = ["--turn-secret-file", secret_file(tmp_path / "turn", "secret")]
     nodes = cluster.start(2)
     nodes[0].register("turn-1", archetypes=["turn"], address="127.0.0.1", port=unused_port())
-    monkeypatch.setattr("aurora_p2p.call.GATHERING_MAX_S", 1)
     async with peers(nodes, "one", "two") as (one, two):
         while len(nodes[1].get("/v1/ice").json()["ice_servers"]) < 1:
             await asyncio.sleep(0.01)
-        channel = await one.connect("two")
+        channel = await one.connect("two", timeout=9.9)  # short enough to try relays at once
         await channel.send("hello")
         assert await (await two.called.get()).receive() == "hello"
+
+
+# --- Signalling faults, seen from the wire ---
+
+
+async def until(holds):
+    while not holds():
+        await asyncio.sleep(0.01)
+
+
+async def assert_works(channel, callee):
+    """Returns the callee's end of the channel."""
+    other = await callee.called.get()
+    await channel.send("ping")
+    await other.send(await other.receive())
+    assert await channel.receive() == "ping"
+    return other
+
+
+async def close_code(channel):
+    assert [message async for message in channel] == []
+    return channel.close_reason and channel.close_reason.code
+
+
+def tap(peer, *faults):
+    """Returns the signals that the peer sends. The first ones are "lost", or get a status."""
+    sent, faults, send = [], list(faults), peer.send
+
+    async def faulty_send(to, data):
+        sent.append(data["rtc"])
+        if not faults:
+            await send(to, data)
+        elif (fault := faults.pop(0)) != "lost":
+            raise AuroraRefused("http://node", fault, "injected")
+
+    peer.send = faulty_send
+    return sent
+
+
+def by_hand(peer):
+    """Returns a queue that gets the peer's incoming signals, in place of its client."""
+    queue, loop = asyncio.Queue(), asyncio.get_running_loop()
+    peer.sync._signalled = lambda _, signal: loop.call_soon_threadsafe(queue.put_nowait, signal)
+    return queue
+
+
+def offer(session, ufrag="abcd", fingerprint="AA", **more):
+    """An offer without candidates, whose call never finds a path."""
+    sdp = "\r\n".join([
+        "v=0", "o=- 1 1 IN IP4 0.0.0.0", "s=-", "t=0 0",
+        "m=application 9 UDP/DTLS/SCTP webrtc-datachannel", "c=IN IP4 0.0.0.0", "a=mid:0",
+        f"a=ice-ufrag:{ufrag}", f"a=ice-pwd:{'p' * 22}", "a=setup:actpass", "a=sctp-port:5000",
+        f"a=fingerprint:sha-256 {':'.join([fingerprint] * 32)}", "",
+    ])
+    return {"rtc": {"session": session, "description": {"type": "offer", "sdp": sdp}, **more}}
+
+
+def drop(match):
+    """Drops packets in the test's own network namespace."""
+    rules = f"table ip t {{ chain input {{ type filter hook input priority 0; {match} drop; }}; }}"
+    subprocess.run(["nft", "-f", "-"], input=rules + "\n", text=True, check=True)
+
+
+HOST_CANDIDATES = "meta l4proto udp ip daddr 127.0.0.2"
+
+
+@pytest.fixture
+def pair(cluster):
+    return peers(cluster.start(1) * 2, "one", "two")
+
+
+@pytest.fixture
+def quick_repeats(monkeypatch):
+    monkeypatch.setattr(call, "REPEAT_S", 0.05)
+    monkeypatch.setattr(calls, "RATE_LIMITED_S", 0.01)
+
+
+async def test_lost_offers_and_answers_are_repeated(pair, quick_repeats):
+    async with pair as (one, two):
+        offers = tap(one, 504, 504, 503, "lost", 503, 503)
+        answers = tap(two, "lost")
+        await assert_works(await one.connect("two"), two)
+        for sent in (offers, answers):
+            assert sent[0]["round"] == 1 and sent == [sent[0]] * len(sent)
+
+
+async def test_rate_limit_delays_an_answer(pair, quick_repeats):
+    async with pair as (one, two):
+        received = by_hand(one)
+        tap(two, 429, 429, 429)
+        await one.send("two", offer("s", round=1))
+        assert (await received.get())["description"]["type"] == "answer"
+
+
+async def test_refused_first_offer_fails_connect(pair):
+    async with pair as (one, two):
+        tap(one, 404, 403, 503, 503)
+        for code in ("unknown-peer", "refused", "unavailable"):
+            with pytest.raises(AuroraLinkError) as failure:
+                await one.connect("two")
+            assert failure.value.code == code
+
+
+async def test_rounds_and_sessions(pair):
+    """An ignored offer is followed by one with a different reply, which has to arrive next."""
+    async with pair as (one, two):
+        received = by_hand(one)
+
+        async def reply(*messages):
+            for message in messages:
+                await one.send("two", message)
+            return await received.get()
+
+        assert (await reply(offer("s", round=2)))["end"] == "unknown session"
+        first = await reply(offer("s", round=1))
+        assert await reply(offer("s", round=1)) == first
+        assert (await reply(offer("s", round=2)))["round"] == 2
+        ignored = [offer("s", round=1), offer("s", ufrag="restart", round=3)]
+        assert (await reply(*ignored, offer("s", round=2)))["round"] == 2
+        assert "end" in await reply(offer("s", fingerprint="BB", round=3))
+        assert (await reply(offer("s", round=1)))["end"] == "unknown session"
+        assert (await reply(offer("t", ufrag="")))["end"].startswith("negotiation failed: ")
+
+
+async def test_caller_without_rounds_replaces_its_call_and_gets_repeats(pair, quick_repeats):
+    async with pair as (one, two):
+        other = await assert_works(await one.connect("two"), two)
+        sent = tap(two)
+        by_hand(one)
+        await one.send("two", offer("old"))
+        assert await close_code(other) == "unavailable"
+        await until(lambda: sum(s["session"] == "old" and "description" in s for s in sent) > 1)
+
+
+async def test_unknown_session_makes_connect_dial_again(pair):
+    async with pair as (one, two):
+        sent = tap(one, "lost")
+        connecting = asyncio.ensure_future(one.connect("two"))
+        await until(lambda: sent)
+        one._calls.receive("two", {"session": sent[0]["session"], "end": "unknown session"})
+        await assert_works(await connecting, two)
+        assert sent[-1]["session"] != sent[0]["session"]
+
+
+async def test_only_the_last_connect_to_give_up_ends_the_call(pair):
+    async with pair as (one, two):
+        received = by_hand(two)
+        first, second = (asyncio.ensure_future(one.connect("two")) for _ in range(2))
+        signal = await received.get()
+        first.cancel()
+        with pytest.raises(AuroraLinkError) as failure:
+            await one.connect("two", timeout=0.05)
+        assert failure.value.code == "timeout"
+        assert await received.get() == signal
+        second.cancel()
+        while (last := await received.get()) == signal:
+            pass
+        assert last == {"session": signal["session"], "end": "closed"}
+
+
+@pytest.mark.parametrize("limit", ["INCOMING_STALL_S", "INCOMING_DEADLINE_S"])
+async def test_connect_dials_when_an_incoming_call_stalls_or_expires(pair, monkeypatch, limit):
+    monkeypatch.setattr(calls, "INCOMING_STALL_S", 600)
+    async with pair as (one, two):
+        sent = tap(two, "lost")
+        with monkeypatch.context() as patch:
+            patch.setattr(calls, limit, 0.3)
+            two._calls.receive("one", offer("left", round=1)["rtc"])
+            connecting = asyncio.ensure_future(two.connect("one", timeout=25))
+            await until(lambda: any(signal["session"] != "left" for signal in sent))
+        await assert_works(await connecting, one)
+
+
+async def test_incoming_calls_are_bounded(pair, monkeypatch):
+    monkeypatch.setattr(calls, "INCOMING_STARTED_MAX", 2)
+    monkeypatch.setattr(calls, "INCOMING_WAITING_MAX", 1)
+    monkeypatch.setattr(calls, "INCOMING_STALL_S", 0.1)
+    async with pair as (one, two):
+        sent = tap(two)
+        for session in ("a1", "a2", "a3", "a4", "b1", "c1"):
+            two._calls.receive(session[0], offer(session, round=1)["rtc"])
+        await until(lambda: len(sent) == 5)
+        assert {s["session"] for s in sent if "description" in s} == {"a3", "a4", "b1"}
+        refused, replaced = (signal for signal in sent if "end" in signal)
+        assert refused == {"session": "c1", "end": "too many incoming calls"}
+        assert replaced["session"] in ("a3", "a4")
+        await assert_works(await one.connect("two"), two)
+
+
+# --- Channels, and why they close ---
+
+
+async def test_channel_options_reach_the_other_side(pair):
+    async with pair as (one, two):
+        await one.connect("two", ordered=False, max_retransmits=0)
+        await one.connect("two", max_packet_life_time=500)
+        for expected in [(False, 0, None), (True, None, 500)]:
+            raw = (await two.called.get()).raw
+            assert (raw.ordered, raw.maxRetransmits, raw.maxPacketLifeTime) == expected
+        for bad in ({"ordered": "no"}, {"max_retransmits": -1}, {"max_packet_life_time": 65536},
+                    {"max_retransmits": 1, "max_packet_life_time": 1}, {"label": 1}):
+            with pytest.raises(AuroraArgumentError, match=f"^{next(iter(bad))}: "):
+                await one.connect("two", **bad)
+
+
+async def test_idle_call_is_reused_and_then_ends(pair, monkeypatch):
+    monkeypatch.setattr(call, "IDLE_S", 600)
+    monkeypatch.setattr(call, "REUSE_S", 600)
+    async with pair as (one, two):
+
+        async def request():
+            channel = await one.connect("two")
+            other = await assert_works(channel, two)
+            channel.close()
+            assert [await close_code(channel), await close_code(other)] == [None, None]
+            return channel.raw
+
+        first, second = await request(), await request()
+        assert first.transport is second.transport and first.id != second.id
+        monkeypatch.setattr(call, "REUSE_S", 0)
+        monkeypatch.setattr(call, "IDLE_S", 0.1)
+        third = await request()
+        assert third.transport is not first.transport
+        await until(lambda: first.transport.state == third.transport.state == "closed")
+
+
+async def test_close_reason_names_the_cause(pair):
+    async with pair as (one, two):
+        send = two.send
+        two.send = lambda to, data: asyncio.sleep(0) if "end" in data["rtc"] else send(to, data)
+        for transport_of in (lambda raw: raw.transport, lambda raw: raw.transport.transport):
+            channel = await one.connect("two")
+            other = await assert_works(channel, two)
+            await transport_of(other.raw).stop()  # SCTP's abort, or only DTLS's shutdown
+            assert await close_code(channel) == "unavailable"
+        channel = await one.connect("two")
+        other = await assert_works(channel, two)
+        await two.close()
+        assert [await close_code(channel), await close_code(other)] == [None, None]
+
+
+async def test_dead_path_ends_both_sides(pair, monkeypatch):
+    monkeypatch.setattr("aioice.ice.CONSENT_INTERVAL", 0.05)
+    async with pair as (one, two):
+        channel = await one.connect("two")
+        other = await assert_works(channel, two)
+        monkeypatch.setattr("aioice.ice.CONSENT_FAILURES", 1)
+        drop(HOST_CANDIDATES)
+        assert [await close_code(channel), await close_code(other)] == ["no-path", "no-path"]
+
+
+def lose_first(channel, kind):
+    """Loses the first SCTP chunk of this class that the channel's connection sends."""
+    transport = channel.raw.transport
+    send = transport._send_chunk
+
+    async def lossy_send(chunk):
+        if type(chunk).__name__ == kind:
+            transport._send_chunk = send
+        else:
+            await send(chunk)
+
+    transport._send_chunk = lossy_send
+
+
+@pytest.mark.parametrize("lost", ["DataChunk", "ReconfigChunk"])
+async def test_closing_a_channel_survives_a_lost_packet(pair, lost):
+    async with pair as (one, two):
+        channel = await one.connect("two")
+        other = await assert_works(channel, two)
+        lose_first(channel, lost)
+        await channel.send("the end")
+        channel.raw.close()  # like Firefox, without waiting for the acknowledgement
+        assert [message async for message in other] == ["the end"]
+        assert [await close_code(channel), await close_code(other)] == [None, None]
+
+
+async def test_connect_notices_that_the_peer_has_lost_the_call(pair, quick_repeats):
+    async with pair as (one, two):
+        channel = await one.connect("two")
+        other = await assert_works(channel, two)
+        other.raw.transport.transport.transport._send = lambda data: asyncio.sleep(0)
+        two._calls._calls["one"][0].end()
+        await assert_works(await one.connect("two", timeout=20), two)
+        assert await close_code(channel) == "unavailable"
+
+
+# --- Relays ---
+
+
+def turn(url, secret="secret"):
+    username = f"{int(time.time()) + 3600}:test"
+    credential = base64.b64encode(hmac.digest(secret.encode(), username.encode(), "sha1")).decode()
+    return {"urls": [url], "username": username, "credential": credential}
+
+
+def list_servers(clients, *servers):
+    async def fetch():
+        return {"ice_servers": servers}
+
+    for client in clients:
+        client._calls.servers._fetch = fetch
+
+
+def uses_relay(signal):
+    return " typ relay" in signal["description"]["sdp"]
+
+
+async def test_only_a_call_that_needs_a_relay_gets_one(
+    cluster, tmp_path, coturn, monkeypatch  # noqa: F811
+):
+    cluster.options = ["--turn-secret-file", secret_file(tmp_path / "turn", "secret")]
+    nodes = cluster.start(1)
+    nodes[0].register("turn", archetypes=["turn"], address="127.0.0.1", port=coturn("secret").port)
+    async with peers(nodes * 4, "one", "direct", "hurried", "far") as (one, direct, hurried, far):
+        offers, answers = tap(one), tap(direct)
+        monkeypatch.setitem(calls.PATH_WAIT_S, "none", 600)
+        await assert_works(await one.connect("direct"), direct)
+        assert offers[0]["relays"] == "none" and not any(map(uses_relay, offers + answers))
+        drop(HOST_CANDIDATES)
+        monkeypatch.setattr(calls, "SHORT_TIMEOUT_S", 29)
+        await assert_works(await one.connect("hurried", timeout=28), hurried)
+        monkeypatch.setitem(calls.PATH_WAIT_S, "none", 0.1)
+        await assert_works(await one.connect("far"), far)
+        assert not any("end" in signal for signal in offers)
+
+
+@contextlib.asynccontextmanager
+async def tls_proxy(folder, port, monkeypatch):
+    """Yields a port that forwards to `port`, with a trusted certificate for localhost."""
+    subprocess.run(
+        "openssl req -x509 -newkey ed25519 -nodes -keyout key -out cert -subj /CN=localhost "
+        "-addext subjectAltName=DNS:localhost".split(), cwd=folder, check=True, capture_output=True,
+    )
+    monkeypatch.setenv("SSL_CERT_FILE", str(folder / "cert"))
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(folder / "cert", folder / "key")
+
+    async def copy(reader, writer):
+        with contextlib.closing(writer), contextlib.suppress(OSError):
+            while data := await reader.read(65536):
+                writer.write(data)
+
+    async def forward(reader, writer):
+        from_relay, to_relay = await asyncio.open_connection("127.0.0.1", port)
+        await asyncio.gather(copy(reader, to_relay), copy(from_relay, writer))
+
+    server = await asyncio.start_server(forward, "127.0.0.1", 0, ssl=context)
+    with contextlib.closing(server):
+        yield server.sockets[0].getsockname()[1]
+
+
+@pytest.mark.parametrize("scheme", ["turn", "turns"])
+async def test_both_sides_find_a_relay_without_udp(
+    pair, coturn, tmp_path, monkeypatch, scheme  # noqa: F811
+):
+    monkeypatch.setitem(calls.PATH_WAIT_S, "none", 0.1)
+    monkeypatch.setattr("aurora_p2p.ice_servers.STUN_PROBE_S", 0.1)
+    port = coturn("secret").port
+    drop(HOST_CANDIDATES)
+    drop(f"udp dport {port}")
+    async with tls_proxy(tmp_path, port, monkeypatch) as tls_port, pair as (one, two):
+        list_servers(
+            (one, two), {"urls": [f"stun:127.0.0.1:{port}"]}, turn(f"turn:[::1]:{port}"),
+            turn(f"turn:localhost:{port}"), turn(f"turn:localhost:{port}?transport=tcp", "wrong"),
+            turn(f"{scheme}:localhost:{port if scheme == 'turn' else tls_port}?transport=tcp"),
+        )
+        await assert_works(await one.connect("two"), two)
+
+
+async def test_both_sides_try_every_relay_host(pair, monkeypatch):
+    """Every relay responds, and none forwards anything."""
+    monkeypatch.setattr(calls, "PATH_WAIT_S", {"none": 0.01, "one": 0.01})
+    hosts, chosen = [f"127.0.1.{n}" for n in range(1, 9)], []
+    create = call.peer_connection.create
+
+    async def create_without_relay(stun, relays):
+        chosen.extend(relay.host for relay in relays[:1])
+        return (await create(stun, []))[0], next(iter(relays), None)
+
+    monkeypatch.setattr(call.peer_connection, "create", create_without_relay)
+    drop(HOST_CANDIDATES)
+    async with pair as (one, two):
+        list_servers((one, two), *(turn(f"turn:{host}") for host in hosts))
+        connecting = asyncio.ensure_future(one.connect("two"))
+        await until(lambda: len(chosen) == 2 * len(hosts))
+        assert sorted(chosen[::2]) == sorted(chosen[1::2]) == hosts
+        assert chosen[::2] != hosts or chosen[1::2] != hosts
+        await one.close()
+        with pytest.raises(AuroraLinkError) as failure:
+            await connecting
+        assert failure.value.code == "aborted"
+
+
+async def test_server_list_is_cached_and_outlives_the_nodes():
+    requests = []
+
+    async def fetch():
+        requests.append("GET")
+        if len(requests) > 1:
+            raise AuroraUnavailable("no node responds")
+        return {"ice_servers": [turn("turn:127.0.0.1")]}
+
+    servers = calls.IceServers(fetch)
+    await asyncio.gather(servers.refresh(), servers.refresh())
+    await servers.refresh()
+    assert len(requests) == 1
+    servers._expires_at = 0
+    await servers.refresh()
+    assert len(requests) == 2 and len(servers.relays()) == 1
 
 
 # --- Connections to a browser ---

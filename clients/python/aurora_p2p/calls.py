@@ -1,0 +1,314 @@
+# SPDX-License-Identifier: Apache-2.0
+"""All WebRTC calls of one client: which sessions start, and which one connect() uses.
+
+docs/reference/webrtc.md has the rules, which the web client shares.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import functools
+import random
+import secrets
+from dataclasses import dataclass
+from typing import Any, Callable, Mapping, TYPE_CHECKING
+
+from .call import CLOSED, UNKNOWN_SESSION, Call, Signal, round_of
+from .channel import Channel
+from .errors import AuroraError, AuroraLinkError, log
+from .ice_servers import IceServers
+from .loop import Changing, spawn, wait_for
+
+if TYPE_CHECKING:
+    from .aio import AsyncAuroraP2PClient
+
+# How long after its answer a session may search for a path, by the value of `relays`.
+PATH_WAIT_S = {"none": 1.25, "one": 2.0}
+SHORT_TIMEOUT_S = 10.0  # a shorter timeout leaves no time to try without relays
+REDIAL_S = 0.25  # keeps a peer that ends every session from causing a flood of offers
+RATE_LIMITED_S = 1.0  # the mean pause after a 429
+SEND_MAX_S = 30.0
+# Incoming calls that have no channel yet. Those that have started hold sockets, and maybe a relay.
+INCOMING_DEADLINE_S = 30.0
+INCOMING_STALL_S = 5.0
+INCOMING_STARTED_MAX = 64
+INCOMING_WAITING_MAX = 1024
+INCOMING_PER_CALLER_MAX = 2
+ENDED_MAX = 4096  # remembered sessions; a late offer of an older one starts a call that expires
+
+
+@dataclass(eq=False)
+class _Waiters:
+    """The pending connect() calls to one peer. They share one attempt to call it."""
+
+    count: int = 0
+    dialling: asyncio.Task[AuroraLinkError | None] | None = None
+
+
+class Calls(Changing):
+    """Runs in the program's event loop. The event `on_connection` reports channels opened by other
+    peers. Without a callback for it, the client refuses them."""
+
+    def __init__(self, client: AsyncAuroraP2PClient) -> None:
+        super().__init__()
+        fetch = functools.partial(client.sync._nodes.ask, "GET", "/v1/ice")
+        self.servers: IceServers = IceServers(
+            lambda: self._past_rate_limit(lambda: client._run(fetch))
+        )
+        self.endings: set[asyncio.Task[None]] = set()  # tasks that close() waits for
+        self._tasks: set[asyncio.Task[Any]] = set()  # tasks that close() cancels
+        self._client = client
+        self._calls: dict[str, list[Call]] = {}  # by peer, oldest first
+        self._incoming: list[Call] = []  # those without a channel yet, oldest first
+        self._ended: dict[int, None] = {}  # hashes, since the other peer picks a session's length
+        self._waiters: dict[str, _Waiters] = {}
+        self._is_closed = False
+
+    async def wait(self, holds: Callable[[], Any], timeout_s: float) -> bool:
+        """Waits until holds() is true. Returns false after the timeout."""
+        with contextlib.suppress(asyncio.TimeoutError):
+            await wait_for(self.until(holds), timeout_s)
+        return bool(holds())
+
+    def _with_peer(self, peer_id: str) -> list[Call]:
+        return list(self._calls.get(peer_id, ()))
+
+    # --- Sending signalling messages ---
+
+    @staticmethod
+    async def _past_rate_limit(request: Callable[[], Any]) -> Any:
+        """Repeats a request for as long as it gets 429."""
+        while True:
+            try:
+                return await request()
+            except AuroraError as error:
+                causes = [error, *(cause for _, cause in getattr(error, "attempts", ()))]
+                if all(getattr(cause, "status", 0) != 429 for cause in causes):
+                    raise
+            await asyncio.sleep(RATE_LIMITED_S * random.uniform(0.5, 1.5))
+
+    async def send(self, peer_id: str, session: str, fields: Signal) -> None:
+        """Waits for the rate limit, and retries once if a node fails."""
+        data = {"rtc": {"session": session, **fields}}
+        send = functools.partial(self._client.send, peer_id, data)
+        try:
+            await self._past_rate_limit(send)
+        except AuroraError as error:
+            if not error.may_succeed_elsewhere:
+                raise
+            await self._past_rate_limit(send)
+
+    async def try_send(self, peer_id: str, session: str, fields: Signal) -> None:
+        """Sends a message whose loss the protocol tolerates."""
+        try:
+            await wait_for(self.send(peer_id, session, fields), SEND_MAX_S)
+        except (AuroraError, asyncio.TimeoutError) as error:
+            log.info("%s: %r", peer_id, error)
+
+    def send_end(self, peer_id: str, session: str, reason: str) -> asyncio.Task[None]:
+        return spawn(self.try_send(peer_id, session, {"end": reason}), self._tasks)
+
+    # --- Outgoing calls ---
+
+    async def connect(
+        self, peer_id: str, timeout: float | None, options: Mapping[str, Any]
+    ) -> Channel:
+        waiters = self._waiters.setdefault(peer_id, _Waiters())
+        waiters.count += 1
+        is_short = timeout is not None and timeout < SHORT_TIMEOUT_S
+        opening = asyncio.ensure_future(self._connect(peer_id, waiters, is_short, options))
+        try:
+            return await wait_for(opening, timeout)
+        except asyncio.TimeoutError:
+            raise self._timeout_error(peer_id, timeout) from None
+        except asyncio.CancelledError:
+            if opening.done() and not opening.cancelled() and not opening.exception():
+                opening.result().close()  # the program will never get this channel
+            raise
+        finally:
+            waiters.count -= 1
+            if waiters.count == 0:
+                self._stop_dialling(peer_id)
+
+    async def _connect(
+        self, peer_id: str, waiters: _Waiters, is_short: bool, options: Mapping[str, Any]
+    ) -> Channel:
+        """Uses a call that is ready, or waits for one that is on its way, or dials. Only the
+        failure of its own attempt fails a connect()."""
+        own = None
+        while not self._is_closed:
+            calls = [call for call in self._with_peer(peer_id) if call.is_viable]
+            if ready := [call for call in calls if call.is_ready]:
+                if channel := await ready[-1].open(options):
+                    return channel
+            elif calls or (waiters.dialling and not waiters.dialling.done()):
+                await self.next_change()
+            elif own is None:
+                own = waiters.dialling = spawn(self._dial(peer_id, is_short), self._tasks)
+                own.add_done_callback(lambda _: self.changed())
+            elif error := own.result():
+                raise error
+            else:
+                own = None
+                await asyncio.sleep(REDIAL_S)
+        raise AuroraLinkError(f"{peer_id}: closed", "aborted")
+
+    async def _dial(self, peer_id: str, is_short: bool) -> AuroraLinkError | None:
+        """Tries a session without relays, and then one for each TURN host, because a relay that
+        responds may still forward nothing. Returns an error if dialling again is pointless."""
+        await self.servers.refresh()
+        hosts = {relay.host for relay in self.servers.relays()}
+        plan = ["none"] + ["one"] * (len(hosts) - 1) if hosts and not is_short else []
+        tried_hosts: list[str] = []
+        for relays in [*plan, None]:
+            if self._is_closed or any(call.is_viable for call in self._with_peer(peer_id)):
+                return None
+            call = Call(self, peer_id, secrets.token_hex(8), False, relays, tried_hosts)
+            self._calls.setdefault(peer_id, []).append(call)
+            call.start()
+            await self.until(lambda: call.is_answered or call.is_ended)
+            if relays and not await self.wait(
+                lambda: call.has_path or call.is_ended, PATH_WAIT_S[relays]
+            ):
+                call.end()
+                continue
+            await self.until(lambda: call.has_opened or call.is_ended)
+            if call.has_opened or call.is_unknown or call.error is None:
+                return None
+            if call.error.code != "no-path":
+                break
+        return call.error
+
+    def _stop_dialling(self, peer_id: str) -> None:
+        if dialling := self._waiters.pop(peer_id).dialling:
+            dialling.cancel()
+        for call in self._with_peer(peer_id):
+            if not call.is_incoming and not call.has_opened:
+                call.end(reason=CLOSED)
+
+    def _timeout_error(self, peer_id: str, timeout: float | None) -> AuroraLinkError:
+        call = next(reversed(self._with_peer(peer_id)), None)
+        if call is None or call.description is None:
+            return AuroraLinkError(f"{peer_id}: no connection within {timeout:g} s", "timeout")
+        if call.is_answered and not call.has_opened:
+            return AuroraLinkError(f"{peer_id}: {call.no_path()}", "no-path")
+        return AuroraLinkError(f"{peer_id}: the peer is online but did not respond", "timeout")
+
+    # --- Incoming calls ---
+
+    def receive(self, sender: str, signal: Signal) -> None:
+        """Handles a signalling message from another peer."""
+        session, description = str(signal.get("session")), signal.get("description")
+        for call in self._with_peer(sender):
+            if call.session == session:
+                call.receive(signal)
+                return
+        if self._is_closed or not isinstance(description, dict):
+            return
+        is_first_offer = description.get("type") == "offer" and round_of(signal) in (None, 1)
+        if not is_first_offer or hash((sender, session)) in self._ended:
+            self.send_end(sender, session, UNKNOWN_SESSION)
+        elif self._resolve_crossing(sender):
+            self._accept(sender, session, signal)
+        else:
+            self._remember_ended(sender, session)
+
+    def _resolve_crossing(self, sender: str) -> bool:
+        """Returns false if our own offer wins over the sender's. Compares the IDs as bytes, so that
+        clients in all languages agree. An offer that we have not sent yet always loses."""
+        for call in self._with_peer(sender):
+            if not call.is_incoming and not call.is_answered:
+                if call.description and self._client.peer_id.encode() > sender.encode():
+                    call.repeat()
+                    return False
+                call.end()
+        return True
+
+    def _accept(self, sender: str, session: str, offer: Signal) -> None:
+        if not self._client._callbacks.listed["on_connection"] and sender not in self._waiters:
+            self.send_end(sender, session, "not accepting connections")
+            return
+        earlier = [call for call in self._with_peer(sender) if call in self._incoming]
+        if len(earlier) >= INCOMING_PER_CALLER_MAX:
+            earlier[0].end()
+        if len(self._incoming) >= INCOMING_STARTED_MAX + INCOMING_WAITING_MAX:
+            self.send_end(sender, session, "too many incoming calls")
+            return
+        tried_hosts = earlier[-1].tried_hosts if earlier else []
+        call = Call(self, sender, session, True, offer.get("relays"), tried_hosts)
+        self._calls.setdefault(sender, []).append(call)
+        if round_of(offer) is None:
+            self.replace_older(call)
+        self._incoming.append(call)
+        spawn(self._expire(call), call.tasks)
+        call.receive(offer)
+        self._admit()
+
+    def _admit(self) -> None:
+        """Starts the calls that have waited longest, in free slots or in place of stalled calls."""
+        started = self._incoming[:INCOMING_STARTED_MAX]
+        for call in started:
+            if not call.is_started and not self._is_closed:
+                call.start()
+                spawn(self._mark_stalled(call), call.tasks)
+        stalled = [call for call in started if call.is_stalled and not call.has_path]
+        if stalled and len(self._incoming) > len(started):
+            stalled[0].end(reason=UNKNOWN_SESSION)  # which calls _admit() again
+
+    async def _mark_stalled(self, call: Call) -> None:
+        await self.until(lambda: call.is_answered)  # our own gathering is not the caller's fault
+        await asyncio.sleep(INCOMING_STALL_S)
+        call.is_stalled = True
+        self._admit()
+        self.changed()
+
+    async def _expire(self, call: Call) -> None:
+        await asyncio.sleep(INCOMING_DEADLINE_S)
+        if not call.has_opened:
+            call.end(reason=UNKNOWN_SESSION)
+
+    def announce(self, channel: Channel) -> None:
+        """Reports a channel that the other peer has opened."""
+        if self._is_closed or not self._client._callbacks.listed["on_connection"]:
+            channel.close()
+        self._client._callbacks.fire("on_connection", channel)
+
+    # --- Ending calls ---
+
+    def replace_older(self, call: Call) -> None:
+        calls = self._with_peer(call.peer_id)
+        for older in calls[:calls.index(call)]:
+            older.end(AuroraLinkError(f"{call.peer_id}: the peer has reconnected", "unavailable"))
+        self._free_slot(call)
+
+    def remove(self, call: Call) -> None:
+        self._calls[call.peer_id].remove(call)
+        if not self._calls[call.peer_id]:
+            del self._calls[call.peer_id]
+        self._remember_ended(call.peer_id, call.session)
+        self._free_slot(call)
+        self.changed()
+
+    def _free_slot(self, call: Call) -> None:
+        if call in self._incoming:
+            self._incoming.remove(call)
+            self._admit()
+
+    def _remember_ended(self, peer_id: str, session: str) -> None:
+        self._ended[hash((peer_id, session))] = None
+        if len(self._ended) > ENDED_MAX:
+            del self._ended[next(iter(self._ended))]
+
+    async def close(self) -> None:
+        """Closes all calls, fails pending connect() calls, and ignores new offers."""
+        self._is_closed = True
+        self.changed()
+        for calls in self._calls.values():
+            for call in calls:
+                spawn(call.close(), self.endings)
+        while self.endings:
+            await asyncio.wait(set(self.endings))
+        self.servers.close()
+        for task in self._tasks:
+            task.cancel()

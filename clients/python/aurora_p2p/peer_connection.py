@@ -1,0 +1,152 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Creates and closes aiortc's connections, and works around its faults.
+
+The workarounds need aiortc's private members, and are tested with versions 1.4 and 1.11.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from typing import Any, Callable
+
+import aiortc
+from aiortc import rtcsctptransport as sctp
+from aiortc.utils import uint32_gte
+
+from .errors import log
+from .ice_servers import TURN_PROBE_S, Server, first_responding
+from .loop import wait_for
+
+GATHERING_MAX_S = 7.0  # aiortc waits 5 s for STUN on a network interface that has no route
+RELEASE_MAX_S = 2.0  # aiortc would wait a minute to release a relay that no longer responds
+RESET_REPEAT_S = 1.0
+STREAMS = 256  # the number of streams that every browser accepts
+RECEIVED_SHUTDOWN = 2  # OpenSSL's flag
+
+
+async def create(stun: Server | None, relays: list[Server]) -> tuple[Any, Server | None]:
+    """Returns a connection that has gathered its candidates, and the relay that it uses: the first
+    one that grants an allocation, if any does."""
+    relays = list(relays)
+    while (relay := await first_responding(relays, TURN_PROBE_S)) is not None:
+        relays.remove(relay)
+        try:
+            return await _gather(stun, relay), relay
+        except Exception as error:  # aiortc raises many types of errors
+            log.info("%s: %r", relay.url, error)
+    return await _gather(stun, None), None
+
+
+async def _gather(stun: Server | None, relay: Server | None) -> Any:
+    connection = aiortc.RTCPeerConnection(aiortc.RTCConfiguration([
+        aiortc.RTCIceServer(one.url, one.username, one.credential) for one in (stun, relay) if one
+    ]))
+    connection.createDataChannel("").close()  # creates the transports, and sends nothing
+    gatherer = connection.sctp.transport.transport.iceGatherer
+    gathering = asyncio.ensure_future(gatherer.gather())
+    try:
+        await wait_for(asyncio.shield(gathering), GATHERING_MAX_S)
+        if relay and all(one.type != "relay" for one in gatherer.getLocalCandidates()):
+            raise ConnectionError("the server granted no allocation")
+    except BaseException:
+        # If it is interrupted, aiortc leaves its requests running, and its relay allocated.
+        with contextlib.suppress(Exception):
+            await wait_for(gathering, RELEASE_MAX_S)
+        await close(connection)
+        raise
+    return connection
+
+
+async def close(connection: Any) -> None:
+    ice = connection.sctp.transport.transport
+    if ice.state == "checking":
+        # Otherwise, aiortc waits for more candidates for ever, and sends checks on closed sockets.
+        await ice.addRemoteCandidate(None)
+        for pair in ice._connection._check_list:
+            pair.state = pair.State.FAILED
+            if check := getattr(pair, "task", None) or getattr(pair, "handle", None):
+                check.cancel()
+    await asyncio.wait({asyncio.ensure_future(connection.close())}, timeout=RELEASE_MAX_S)
+
+
+def is_closed_by_peer(connection: Any) -> bool:
+    """aiortc reports the peer's DTLS shutdown and a dead path as the same state."""
+    dtls = connection.sctp.transport
+    ssl = getattr(dtls, "_ssl", None) or getattr(dtls, "ssl", None)
+    return ssl is not None and bool(ssl.get_shutdown() & RECEIVED_SHUTDOWN)
+
+
+class Streams:
+    """Repairs how aiortc closes channels. To close one, each side resets its stream (RFC 6525).
+
+    - The peer's reset takes effect only when the data that was sent before it has arrived. Firefox
+      relies on that, whereas aiortc would drop the data.
+    - Our reset is repeated until the peer responds. aiortc sends it once, and if it is lost, no
+      channel of that connection ever closes.
+    - A stream is not reused at once, because the peer's reset would close the new channel.
+    """
+
+    def __init__(
+        self, transport: Any, on_reset: Callable[[], None], on_abort: Callable[[], None]
+    ) -> None:
+        self.half_closed: set[int] = set()  # streams that only one side has reset
+        self._transport, self._on_reset, self._on_abort = transport, on_reset, on_abort
+        self._deferred: Any = None
+        self._repeating: asyncio.Future[None] | None = None
+        self._handle_chunk = transport._receive_chunk
+        self._handle_param = transport._receive_reconfig_param
+        self._transmit_param = transport._send_reconfig_param
+        transport._receive_chunk = self._receive_chunk
+        transport._receive_reconfig_param = self._receive_param
+        transport._send_reconfig_param = self._send_param
+
+    async def _receive_chunk(self, chunk: Any) -> None:
+        if isinstance(chunk, (sctp.AbortChunk, sctp.ShutdownChunk)):
+            self._on_abort()
+        await self._handle_chunk(chunk)
+        if self._deferred is not None:
+            reset, self._deferred = self._deferred, None
+            await self._receive_param(reset)
+
+    async def _receive_param(self, param: Any) -> None:
+        if not isinstance(param, sctp.StreamResetOutgoingParam):
+            await self._handle_param(param)
+        elif param.request_sequence == self._transport._reconfig_response_seq:
+            # A repeated reset needs only the response. Its streams may be in use again.
+            await self._transmit_param(sctp.StreamResetResponseParam(param.request_sequence, 1))
+        elif self._is_early(param):
+            self._deferred = param
+        else:
+            self.half_closed ^= set(param.streams)
+            await self._handle_param(param)
+            self._on_reset()
+
+    def _is_early(self, reset: Any) -> bool:
+        """Only reliable channels wait, because the data of others may never arrive."""
+        return not uint32_gte(self._transport._last_received_tsn, reset.last_tsn) and any(
+            raw is not None and raw.maxRetransmits is None and raw.maxPacketLifeTime is None
+            for raw in map(self._transport._data_channels.get, reset.streams)
+        )
+
+    async def _send_param(self, param: Any) -> None:
+        if isinstance(param, sctp.StreamResetOutgoingParam):
+            self.half_closed ^= set(param.streams)
+            self.stop_repeating()
+            self._repeating = asyncio.ensure_future(self._repeat(param))
+        await self._transmit_param(param)
+
+    async def _repeat(self, reset: Any) -> None:
+        with contextlib.suppress(ConnectionError):
+            await asyncio.sleep(RESET_REPEAT_S)
+            while self._transport._reconfig_request is reset:
+                await self._transmit_param(reset)
+                await asyncio.sleep(RESET_REPEAT_S)
+
+    def stop_repeating(self) -> None:
+        if self._repeating is not None:
+            self._repeating.cancel()
+
+    def advance_past(self, stream_id: int) -> None:
+        """Sets where the search for a free stream starts. Each side uses every second stream."""
+        self._transport._data_channel_id = (stream_id + 2) % STREAMS
