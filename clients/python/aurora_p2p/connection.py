@@ -313,7 +313,11 @@ class Connection:
         if found is None:
             return None
         self._waiting.remove(found)
-        return self._loop.create_future() if found[1].done() else found[1]
+        if not found[1].done():
+            return found[1]
+        unread = self._loop.create_future()
+        unread.add_done_callback(lambda done: done.exception())  # or asyncio logs a warning
+        return unread
 
 
 class Delivery(NamedTuple):
