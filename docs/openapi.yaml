@@ -343,6 +343,10 @@ paths:
       operationId: listIceServers
       tags: [v1]
       summary: List STUN and TURN servers for an RTCPeerConnection
+      description: >-
+        The servers are the peers with the archetypes `stun` and `turn`. A `turn` peer that also has the archetype
+        `turn-tls` gets a `turns:` URL. Servers in maintenance are omitted, and so are unhealthy ones while a healthy
+        one of the same kind and port remains.
       x-right: read
       responses:
         "200":

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "gossip/health/placement.h"
+#include "node/cluster/view/choice.h"
 #include "node/registry/api/api_answer.h"
 #include "node/registry/lists/routes.h"
 #include "node/system/log.h"
@@ -35,6 +36,32 @@ static bool url_write(const char *scheme, const struct view_peer *peer, char out
     snprintf(out, URL_MAX_BYTES, "%s:%s%.*s%s:%u", scheme, is_ipv6 ? "[" : "", (int)host.len,
              (const char *)host.data, is_ipv6 ? "]" : "", record.peer.port);
     return true;
+}
+
+static bool address_is_public(const struct addr *addr)
+{
+    const uint8_t *ip = addr->ip;
+    bool is_link_local = addr->family == ADDR_IPV6 ? ip[0] == 0xfe && (ip[1] & 0xc0) == 0x80
+                                                   : ip[0] == 169 && ip[1] == 254;
+
+    return !is_link_local && !net_is_loopback(addr) && !placement_is_private(addr);
+}
+
+static bool server_uses_tls(const struct view_peer *peer)
+{
+    return view_peer_has(peer, span_of_text("turn-tls"));
+}
+
+/* Returns a number that is equal for servers that can replace each other. A firewall may allow only
+ * one port, or only TLS, and visitors cannot reach private addresses. */
+static uint32_t server_class(const struct view_peer *peer, const char *url)
+{
+    struct addr addr;
+    struct record record;
+    bool is_public = !net_parse(strchr(url, ':') + 1, 0, &addr) || address_is_public(&addr);
+
+    statement_record_of(peer->record, &record);
+    return (uint32_t)record.peer.port << 2 | (server_uses_tls(peer) ? 2U : 0) | is_public;
 }
 
 /* An iterator over the peers of one archetype, whose name is also the scheme of their URLs. */
@@ -73,6 +100,46 @@ static bool walk_is_cut(struct walk *walk)
     return walk->all != NULL && peer_order_next(&walk->all->peers, &walk->place) != NULL;
 }
 
+/* --- Health --- */
+
+/* The classes of one archetype's healthy servers. They are collected only if a server fails. */
+struct healthy_classes {
+    bool is_collected;
+    size_t count;
+    uint32_t classes[ICE_LOOKS_MAX];
+};
+
+static void healthy_classes_collect(const struct api *api, const char *scheme,
+                                    struct healthy_classes *healthy)
+{
+    struct walk walk = walk_begin(api, scheme);
+    char url[URL_MAX_BYTES];
+
+    healthy->is_collected = true;
+    while (walk_next(&walk, url))
+        if (choice_grade_of(&api->view, walk.peer) == CHOICE_GOOD &&
+            !view_peer_is_unattended(&api->view, walk.peer))
+            healthy->classes[healthy->count++] = server_class(walk.peer, url);
+}
+
+/* A server in maintenance is always omitted. An unhealthy one is omitted only if a healthy one can
+ * replace it, because a broken check must not take away a visitor's last relay. */
+static bool server_is_omitted(const struct api *api, const struct walk *walk, const char *url,
+                              struct healthy_classes *healthy)
+{
+    enum choice_grade grade = choice_grade_of(&api->view, walk->peer);
+
+    if (grade != CHOICE_FAILING)
+        return grade == CHOICE_NEVER;
+    if (!healthy->is_collected)
+        healthy_classes_collect(api, walk->scheme, healthy);
+    uint32_t wanted = server_class(walk->peer, url);
+    for (size_t i = 0; i < healthy->count; i++)
+        if (healthy->classes[i] == wanted)
+            return true;
+    return false;
+}
+
 /* --- STUN --- */
 
 /* The kinds of STUN addresses in one response. A host name counts as public. */
@@ -82,15 +149,6 @@ struct stun_reach {
     bool omits_private; /* the client is a visitor at a public address, who cannot reach them */
     size_t count;       /* servers in the response */
 };
-
-static bool address_is_public(const struct addr *addr)
-{
-    const uint8_t *ip = addr->ip;
-    bool is_link_local = addr->family == ADDR_IPV6 ? ip[0] == 0xfe && (ip[1] & 0xc0) == 0x80
-                                                   : ip[0] == 169 && ip[1] == 254;
-
-    return !is_link_local && !net_is_loopback(addr) && !placement_is_private(addr);
-}
 
 /* If the client can reach none of the STUN servers, logs that and returns header lines. Browsers
  * try all servers, so a private address next to a public one is no mistake. */
@@ -141,6 +199,17 @@ static bool url_is_own_stun(const struct api *api, const char *url)
     return false;
 }
 
+static bool stun_is_in_maintenance(const struct api *api, const char *own_url)
+{
+    struct walk walk = walk_begin(api, "stun");
+    char url[URL_MAX_BYTES];
+
+    while (api->view.unhealthy_count > 0 && walk_next(&walk, url))
+        if (strcmp(url, own_url) == 0)
+            return choice_grade_of(&api->view, walk.peer) == CHOICE_NEVER;
+    return false;
+}
+
 /* Lists this node's own STUN servers first, because the client has just reached this node. */
 static void put_own_stun(const struct api *api, struct json_writer *json, struct stun_reach *reach)
 {
@@ -148,7 +217,8 @@ static void put_own_stun(const struct api *api, struct json_writer *json, struct
         char text[NET_TEXT_BYTES], url[URL_MAX_BYTES];
 
         snprintf(url, sizeof url, "stun:%s", net_text(&api->options.stun[i], text));
-        put_stun(json, url, reach);
+        if (!stun_is_in_maintenance(api, url))
+            put_stun(json, url, reach);
     }
 }
 
@@ -159,9 +229,11 @@ static bool put_stun_peers(const struct api *api, struct json_writer *json,
 {
     struct walk walk = walk_begin(api, "stun");
     char url[URL_MAX_BYTES];
+    struct healthy_classes healthy = {0};
 
     while (reach->count < ICE_STUN_MAX && walk_next(&walk, url)) {
-        if (view_peer_is_unattended(&api->view, walk.peer) || url_is_own_stun(api, url))
+        if (view_peer_is_unattended(&api->view, walk.peer) || url_is_own_stun(api, url) ||
+            server_is_omitted(api, &walk, url, &healthy))
             continue;
         put_stun(json, url, reach);
     }
@@ -176,15 +248,17 @@ struct credentials {
     char username[48], password[TURN_PASSWORD_SIZE];
 };
 
-static void put_turn(struct json_writer *json, const char *url,
+static void put_turn(struct json_writer *json, const char *url, bool uses_tls,
                      const struct credentials *credentials)
 {
     char over_tcp[URL_MAX_BYTES + 16];
 
-    snprintf(over_tcp, sizeof over_tcp, "%s?transport=tcp", url);
+    snprintf(over_tcp, sizeof over_tcp, "%s%s?transport=tcp", uses_tls ? "turns" : "turn",
+             strchr(url, ':'));
     writer_object_open(json);
     writer_put_array(json, "urls");
-    writer_string(json, url);
+    if (!uses_tls) /* browsers do not support TURN over DTLS */
+        writer_string(json, url);
     writer_string(json, over_tcp);
     writer_array_close(json);
     writer_put_string(json, "username", credentials->username);
@@ -200,16 +274,24 @@ static const char *put_turn_peers(const struct api *api, const struct caller *ca
     uint64_t until_s = api_now_s(api) + ICE_CREDENTIALS_S;
     struct credentials credentials;
     char url[URL_MAX_BYTES];
+    struct healthy_classes healthy = {0};
+    const char *why_none = "no peer with the archetype turn has registered an address and port";
     size_t count = 0;
 
     snprintf(credentials.username, sizeof credentials.username, "%" PRIu64 ":%" PRIx64, until_s,
              caller->holder);
     if (!turn_secret_password(api->options.turn_secret, credentials.username, credentials.password))
         return "this node has no --turn-secret-file";
-    for (; count < ICE_TURN_MAX && walk_next(&walk, url); count++)
-        put_turn(json, url, &credentials);
+    while (count < ICE_TURN_MAX && walk_next(&walk, url)) {
+        if (server_is_omitted(api, &walk, url, &healthy)) {
+            why_none = "all TURN servers are in maintenance";
+            continue;
+        }
+        put_turn(json, url, server_uses_tls(walk.peer), &credentials);
+        count++;
+    }
     *is_cut |= walk_is_cut(&walk);
-    return count > 0 ? NULL : "no peer with the archetype turn has registered an address and port";
+    return count > 0 ? NULL : why_none;
 }
 
 void api_v1_ice(struct api *api, const struct api_call *call)
