@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* negotiation.js - the state machine that sets up one RTCPeerConnection, and keeps it working */
 import { AuroraError, isNodeFault } from './error.js';
-import { END_CLOSED, END_NEGOTIATION_FAILED, END_NO_PATH, END_UNKNOWN_SESSION, summarize,
-         winsCollision } from './signals.js';
+import { END_CLOSED, END_NEGOTIATION_FAILED, END_NO_PATH, END_UNKNOWN_SESSION, resolveExtensionIds,
+         summarize, winsCollision } from './signals.js';
 import { NamedTimers } from './timers.js';
 
 /* How long a description waits for candidates, which would otherwise need a message each. */
@@ -168,7 +168,8 @@ export class Negotiation {
     }
     const iceRestart = this.#needsRestart;
     if (iceRestart) await this.#addRelays();
-    const { sdp = '' } = await this.connection.createOffer({ iceRestart });
+    const created = await this.connection.createOffer({ iceRestart });
+    const sdp = resolveExtensionIds(created.sdp ?? '', this.connection.localDescription?.sdp ?? '');
     this.#offer = { session, description: { type: 'offer', sdp }, round };
     this.repeat();
   }
@@ -393,20 +394,20 @@ export class Negotiation {
 
   /* --- The end of the session ---------------------------------------------------------------- */
 
-  #noPathError() {
+  noPathError() {
     const { advice } = this.#environment.servers;
     return new AuroraError('no-path', `no network path to ${this.peerId}: ${advice}`);
   }
 
   /** @param {number} ms @returns {AuroraError} why there is no connection after that time */
   timeoutError(ms) {
-    if (this.#completedRounds > 0) return this.#noPathError();
+    if (this.#completedRounds > 0) return this.noPathError();
     return this.#sendError ?? new AuroraError('timeout', `${this.peerId} did not respond in ` +
       `${ms} ms: its page may be busy, or suspended in a background tab`);
   }
 
   #endWithoutPath() {
-    const error = this.#noPathError();
+    const error = this.noPathError();
     /* A session with more relays follows, and an `end` would fail an older client's connect(). */
     const hasSuccessor = this.state === 'connecting' && this.isCaller && this.relays;
     this.end(error, hasSuccessor ? undefined : error.message);
@@ -417,7 +418,7 @@ export class Negotiation {
     const code = reason.startsWith(END_NEGOTIATION_FAILED) ? 'negotiation-failed' : 'refused';
     if (reason === END_UNKNOWN_SESSION) this.abandon();
     else if (reason === END_CLOSED) this.end(null);
-    else if (END_NO_PATH.test(reason)) this.end(this.#noPathError());
+    else if (END_NO_PATH.test(reason)) this.end(this.noPathError());
     else this.end(new AuroraError(code, `${this.peerId}: ${reason}`));
   }
 

@@ -98,9 +98,15 @@ export class Call {
 
   /** @param {Channel} channel */
   #onChannelClose(channel) {
-    const end = () => this.negotiation.end(channel.closeReason, END_CLOSED);
-    if (this.#channels.delete(channel) && this.#channels.size === 0) {
-      if (this.#isClosing || channel.closeReason) end();
+    if (!this.#channels.delete(channel)) return;
+    const { negotiation } = this;
+    /* Firefox closes the channels of a failed connection, without an `error` event. */
+    if (negotiation.connection.connectionState === 'failed')
+      channel.closeReason = negotiation.noPathError();
+    const { closeReason } = channel;
+    const end = () => negotiation.end(closeReason, closeReason ? END_UNKNOWN_SESSION : END_CLOSED);
+    if (this.#channels.size === 0) {
+      if (this.#isClosing || closeReason) end();
       else this.#stopMedia();
       this.#timers.set('idle', IDLE_MS, end);
     }
@@ -128,7 +134,7 @@ export class Call {
     this.#isClosing = true;
     if (!this.isEstablished || this.isIdle) negotiation.end(null, END_CLOSED);
     else if (state === 'interrupted')
-      negotiation.end(negotiation.timeoutError(0), END_UNKNOWN_SESSION);
+      negotiation.end(negotiation.noPathError(), END_UNKNOWN_SESSION);
     if (this.isEnded) return;
     this.#stopMedia();
     for (const channel of this.#channels) channel.close();

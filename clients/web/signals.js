@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* signals.js - reads the signalling messages of WebRTC calls
+/* signals.js - the signalling messages of WebRTC calls, and their descriptions
  *
  * docs/reference/webrtc.md, "Signalling protocol", describes them. */
 import { hexOf } from './identity.js';
@@ -44,6 +44,22 @@ export function summarize(description) {
     ufrag: /^a=ice-ufrag:(\S+)/m.exec(sdp)?.[1],
     sectionCount: sdp.match(/^m=/gm)?.length ?? 0,
   };
+}
+
+/** Chromium keeps the RTP header extension IDs of a dropped offer, even if the other side has since
+ * taken them, and then rejects its own next offer. This renumbers those, and changes nothing else.
+ * @param {string} sdp a new offer @param {string} appliedSdp our last applied description */
+export function resolveExtensionIds(sdp, appliedSdp) {
+  const line = /^a=extmap:(\d+)(\S*) (\S+)/gm, reservedId = 15;
+  const uris = new Map([...`${sdp}\n${appliedSdp}`.matchAll(line)]
+    .map(([, id, , uri]) => [Number(id), uri]));
+  return sdp.replace(line, (whole, oldId, direction, uri) => {
+    if (uris.get(Number(oldId)) === uri) return whole;
+    let id = [...uris].find(([, known]) => known === uri)?.[0] ?? 1;
+    while ((uris.get(id) ?? uri) !== uri || id === reservedId) id++;
+    uris.set(id, uri);
+    return `a=extmap:${id}${direction} ${uri}`;
+  });
 }
 
 /** Returns true if our offer wins when it crosses the other peer's. Compares the IDs as UTF-8

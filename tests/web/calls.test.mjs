@@ -104,6 +104,32 @@ testPair('an older client answers every copy of an offer', async ({ world, ...pa
   assert.equal(pair.callee.connections[0].getTransceivers().length, 10);
 }, 'released');
 
+testPair('an older client gets refused messages of a working call again', async (pair) => {
+  const { world, caller, callee } = pair, refused = new Set(), delivered = new Set();
+  await pair.connect();
+  world.faultOf = (signal, from) => {
+    if (signal && from === caller.id) (refused.has(signal) ? delivered : refused).add(signal);
+    return refused.has(signal) && !delivered.has(signal) && errorWith('unavailable', 429);
+  };
+  callee.page.calls.onNetworkChange();
+  await pair.advance(10000);
+  assert.equal(delivered.size, 2 + RELAYS.length, 'an answer, and each candidate');
+}, 'released');
+
+testPair("an older client's connect() survives the step to relays", async ({ world, ...pair }) => {
+  Object.assign(world, { needsRelay: true, deadRelays: RELAYS });
+  pair.caller.page.connect(pair.callee.id);
+  await pair.advance(1000);
+  world.deadRelays = [];
+  assert((await pair.connect({}, pair.callee, pair.caller)).channel);
+}, 'released');
+
+testPair('a refused request for the relays is repeated', async ({ world, connect }) => {
+  world.needsRelay = true;
+  world.faultOf = (signal) => !signal && world.clock.now < 5000 && errorWith('unavailable', 429);
+  assert((await connect()).channel);
+});
+
 /* --- Lost paths ------------------------------------------------------------------------------ */
 
 testPair('a direct call survives moves to networks that need a relay', async (pair) => {
@@ -117,6 +143,49 @@ testPair('a direct call survives moves to networks that need a relay', async (pa
       await pair.advance(offlineMs + (offlineMs || firesOnline ? 2000 : 7000));
       assert.equal(pair.callee.page.channels[0].received.at(-1), `${offlineMs} ${firesOnline}`);
     }
+});
+
+testPair('both sides restart with the last relays if no node responds', async (pair) => {
+  await pair.connect();
+  await pair.advance(60000);
+  pair.world.fetchServers = () => new Promise(() => {});
+  pair.caller.connections[0].addTransceiver('video');
+  await pair.advance(30);
+  pair.caller.page.calls.onNetworkChange();
+  await pair.advance(2000);
+  for (const host of [pair.caller, pair.callee]) assert.equal(relaysOf(host).length, RELAYS.length);
+});
+
+testPair('a new connection to a node repeats an offer at once', async ({ world, ...pair }) => {
+  const { channel } = await pair.connect();
+  world.faultOf = () => 'lost';
+  channel.connection.addTransceiver('video');
+  await pair.advance(600000);
+  world.faultOf = () => undefined;
+  pair.caller.page.calls.onTransportReady();
+  await pair.advance(200);
+  assert.equal(pair.callee.connections[0].getTransceivers().length, 1);
+});
+
+testPair('an offer waits for the lost answer before it', async ({ world, ...pair }) => {
+  const { channel } = await pair.connect();
+  world.faultOf = (signal) => signal?.description?.type === 'answer' && 'lost';
+  channel.connection.addTransceiver('video');
+  await pair.advance(200);
+  world.faultOf = () => undefined;
+  pair.callee.connections[0].addTransceiver('audio');
+  await pair.advance(60000);
+  const sentCount = world.sent.length;
+  for (const host of [pair.caller, pair.callee]) host.connections[0].addTransceiver('audio');
+  await pair.advance(500);
+  assert(sentCount < 10);
+  for (const connection of world.connections) assert.equal(connection.getTransceivers().length, 4);
+});
+
+testPair('a caller that changes its network starts again', async ({ world, caller, ...pair }) => {
+  world.relays = [];
+  world.clock.after(100, () => caller.changeNetwork(1000, true));
+  assert((await pair.connect()).channel);
 });
 
 testPair('an ICE restart that finds no path is repeated', async ({ world, ...pair }) => {
@@ -171,6 +240,10 @@ const ENDINGS = [
   ['this page is left', 'aborted', ({ caller }) => caller.page.calls.abort()],
   ['the other side crashes', 'unknown-peer',
    ({ callee }) => Object.assign(callee, { isListed: false, network: null })],
+  ['the browser closes the channels of a failed connection', 'no-path', ({ caller }) => {
+    caller.connections[0].connectionState = 'failed';
+    caller.page.channels[0].finish();
+  }],
   ['the browser rejects an offer', 'negotiation-failed', ({ caller, callee }) => {
     caller.connections[0].setRemoteDescription = () => Promise.reject(new Error('no'));
     callee.connections[0].addTransceiver('video');
@@ -196,6 +269,30 @@ testPair('an older client learns that its call ended while it slept', async (pai
   pair.callee.sleep(45000);
   await pair.advance(55000);
   assert(pair.callee.page.channels[0].sawClose);
+}, 'released');
+
+testPair("an older client's answer from a new connection ends the call", async (pair) => {
+  const { channel } = await pair.connect();
+  pair.caller.sleep(45000);
+  await pair.advance(52000);
+  assert.equal(channel.closeReason.code, 'unavailable');
+}, 'released');
+
+testPair('a reloaded older client gets no offer of its previous call', async (pair) => {
+  const { world, caller, callee } = pair;
+  await pair.connect();
+  callee.changeNetwork(0, false);
+  callee.reload();
+  await pair.advance(4800);
+  world.gatheringMs = 5000;
+  assert((await pair.connect({}, callee, caller)).channel);
+}, 'released');
+
+testPair('one channel for each request works with an older client', async (pair) => {
+  (await pair.connect()).channel.close();
+  const { channel } = await pair.connect();
+  await pair.advance(10000);
+  assert.equal(channel.readyState, 'open');
 }, 'released');
 
 testPair('close() waits for as long as data makes progress', async ({ caller, ...pair }) => {
@@ -238,6 +335,23 @@ testPair('connect() fails early if the peer cannot be called', async ({ world, .
   world.faultOf = () => 'lost';
   assert.deepEqual(await failureOf(pair.callee), ['timeout', 30]);
   assert.equal(world.connections.size + pair.caller.page.timers.size, 0);
+});
+
+testPair('crossing calls need no listener, and leave one session', async ({ world, ...pair }) => {
+  const { caller, callee } = pair;
+  caller.page.accepts = callee.page.accepts = false;
+  world.needsRelay = true;
+  const attempts = [caller.page.connect(callee.id), callee.page.connect(caller.id)];
+  await pair.advance(1000);
+  assert.equal(world.connections.size, 2);
+  await pair.advance(2000);
+  assert(attempts.every(({ channel }) => channel));
+});
+
+testPair("connect() does not wait for a caller's abandoned call", async ({ world, ...pair }) => {
+  world.faultOf = (signal) => signal?.end && 'lost';
+  pair.caller.page.receive(pair.callee.id, offerOf('abandoned'));
+  assert((await pair.connect({ timeout: 10000 })).channel);
 });
 
 testPair('a signal cancels only its own connect()', async ({ world, caller, callee, advance }) => {

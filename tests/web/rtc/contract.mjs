@@ -2,6 +2,7 @@
 /* contract.mjs - the behaviour of RTCPeerConnection on which the client and the histories rely
  *
  * It runs on the mock, in Chromium and in Firefox. */
+import { resolveExtensionIds } from '../../../clients/web/signals.js';
 
 const TIMEOUT_MS = 60000;
 
@@ -22,7 +23,8 @@ async function eventually(isTrue, rule) {
 }
 
 /* Applies the offer on its own side only when the answer is ready. */
-async function negotiate(offerer, answerer, offer) {
+async function negotiate(offerer, answerer, { type, sdp }) {
+  const offer = { type, sdp: resolveExtensionIds(sdp, offerer.localDescription?.sdp ?? '') };
   await answerer.setRemoteDescription(offer);
   check(answerer.signalingState === 'have-remote-offer', 'an offer changes the state');
   await answerer.setLocalDescription();
