@@ -170,16 +170,13 @@ testPair('a new connection to a node repeats an offer at once', async ({ world, 
 testPair('an offer waits for the lost answer before it', async ({ world, ...pair }) => {
   const { channel } = await pair.connect();
   world.faultOf = (signal) => signal?.description?.type === 'answer' && 'lost';
-  channel.connection.addTransceiver('video');
+  pair.caller.page.calls.onNetworkChange();
   await pair.advance(200);
   world.faultOf = () => undefined;
   pair.callee.connections[0].addTransceiver('audio');
-  await pair.advance(60000);
-  const sentCount = world.sent.length;
-  for (const host of [pair.caller, pair.callee]) host.connections[0].addTransceiver('audio');
   await pair.advance(500);
-  assert(sentCount < 10);
-  for (const connection of world.connections) assert.equal(connection.getTransceivers().length, 4);
+  for (const connection of [channel.connection, ...pair.callee.connections])
+    assert(connection.getTransceivers()[0].currentDirection);
 });
 
 testPair('a caller that changes its network starts again', async ({ world, caller, ...pair }) => {

@@ -99,7 +99,9 @@ class Call:
         spawn(self._run(), self.tasks)
 
     def receive(self, signal: Signal) -> None:
-        if "end" in signal:
+        if signal.get("end") == CLOSED and self.has_opened:
+            self.end()  # this message may overtake the closing of the last channel
+        elif "end" in signal:
             self._ended_by_peer(str(signal["end"]))
         elif not self._backlog.full():
             self._backlog.put_nowait(signal)
@@ -391,4 +393,5 @@ class Call:
             CLOSING_MAX_S,
         )
         error = self._error("timeout", "close() gave up waiting, so sent data may be lost")
-        self.end(error, None if is_confirmed else CLOSED)
+        reason = UNKNOWN_SESSION if self.has_opened else CLOSED
+        self.end(error, None if is_confirmed else reason)

@@ -421,6 +421,14 @@ async def test_idle_call_is_reused_and_then_ends(pair, monkeypatch):
         await until(lambda: first.transport.state == third.transport.state == "closed")
 
 
+async def test_peer_that_hangs_up_is_no_error(pair):
+    async with pair as (one, two):
+        sent = tap(one)
+        other = await assert_works(await one.connect("two"), two)
+        await one.send("two", {"rtc": {"session": sent[0]["session"], "end": "closed"}})
+        assert await close_code(other) is None
+
+
 async def test_close_reason_names_the_cause(pair):
     async with pair as (one, two):
         send = two.send
