@@ -397,6 +397,7 @@ help:
 	@echo '                bench-joining, bench-spreading, bench-detection, bench-cost, and so on'
 	@echo 'bench-traffic   measure wrong answers during ordinary faults, next to Consul (as root)'
 	@echo 'bench-visitors  measure a public site with up to 100,000 visitors during faults (as root)'
+	@echo 'bench-networks  measure calls between browsers on six kinds of networks (as root)'
 	@echo 'bench-regions   measure nodes on delayed links, next to Serf and the simulator (as root)'
 	@echo 'bench-catalogue measure the CPU time that readers of the catalogue cost, next to Consul'
 	@echo 'bench-registry  measure the CPU time of each kind of read, with up to 100,000 peers'

@@ -71,7 +71,7 @@ def proxy_config(port: int, nodes: list[Node]) -> str:
     text = manual.example("public-site-setup", "haproxy")
     text = replaced(r"bind .*", f"bind 127.0.0.1:{port}", text)
     text = replaced(r"maxconn \d+", f"maxconn {PROXY_CONNECTIONS}", text)
-    text = replaced(r"(?=http-request set-header X-Forwarded-For)",
+    text = replaced(r"(?=http-request add-header X-Forwarded-For)",
                     "http-request set-src hdr(X-Visitor)\n    ", text)  # fmt: skip
     for number, node in enumerate(nodes, 1):
         text = replaced(rf"10\.0\.0\.{number}:4780", node.http, text)

@@ -19,7 +19,7 @@ SERVERS = ("haproxy", "prometheus")
 APT_GET = """test "$(id -u)" = 0
 for word; do
     case $word in
-    update | install | -y | curl | bind9-dnsutils | python3 | make | gcc) ;;
+    update | install | -y | curl | bind9-dnsutils | python3 | make | gcc | nftables) ;;
     *)
         cp -r "/var/packages/$word/." /etc
         systemd-sysusers --inline "u $word"
@@ -74,6 +74,9 @@ def add_coturn(host):
     write(package / "turnserver.conf", Path("/etc/turnserver.conf").read_text())
     write(package / "systemd/system/coturn.service",
           (UNIT_DIRECTORY / "coturn.service").read_text())  # fmt: skip
+    write(package / "systemd/system/nftables.service",
+          (UNIT_DIRECTORY / "nftables.service").read_text().replace("ExecStop=", "#"))  # fmt: skip
+    write(package / "nftables.conf", "")  # Debian's would also flush the test's NAT
     (host.folder / "root/home").mkdir()  # the unit hides it
     for name, entry in (("passwd", "902:902::/:"), ("group", "902:")):
         with open(host.folder / "etc" / name, "a", encoding="utf-8") as file:

@@ -23,6 +23,7 @@ from certificates import Authority
 from dialogue import Program
 from harness import run, wait_until
 from hosts import ROOT, connected_hosts
+from site_config import with_own_values
 
 pytestmark = [
     pytest.mark.extended("needs root and a browser"),
@@ -122,6 +123,9 @@ class Deployment:
             host.install_like_the_packages()
             operator_hosts.prepare(host)
             operator_hosts.add_coturn(host)
+            # As on many Debian hosts, the host's own name resolves to a loopback address.
+            operator_hosts.write(host.folder / "etc/hosts", "127.0.0.1 localhost\n"
+                                 f"127.0.1.1 {host.name}.example.net {host.name}\n")  # fmt: skip
             operator_hosts.write(host.folder / "etc/ssl/private/aurora.pem",
                                  "".join(Path(file).read_text() for file in self.certificate))
         names = "".join(f"{public} {NAME} {name}.example.net\n" for name, public in PUBLIC.items())
@@ -170,12 +174,10 @@ class Deployment:
 def configured_deployment(tmp_path_factory):
     with contextlib.ExitStack() as stack:
         deployment = Deployment(tmp_path_factory.mktemp("public-site"), stack)
-        secret = run("openssl", "rand", "-hex", "32").strip()
         for block in manual.blocks("public-site-setup"):
             names, commands = operator_hosts.commands_of(block.language, block.text)
             for name in names:
-                own = f"private=10.0.0.{name[-1]} public={PUBLIC[name]} secret={secret}"
-                deployment.terminals[name].run(re.sub("private=.*", own, commands))
+                deployment.terminals[name].run(with_own_values(commands, int(name[-1])))
         deployment.wait_ready()
         yield deployment
 
@@ -190,9 +192,18 @@ def test_every_host_serves_stun_and_turn_at_its_public_address(deployment):
     token, visitor = deployment.new_token(), deployment.visitors[0]
     mapped = bytes(a ^ b for a, b in zip(socket.inet_aton(visitor.address), STUN_COOKIE))
     servers = visitor.request("/v1/ice", token)[1]
-    for public in PUBLIC.values():
-        assert f"stun:{public}:3478" in servers and f"turn:{public}:3479" in servers
+    for name, public in PUBLIC.items():
+        assert f"stun:{public}:3478" in servers and f"turn:{name}.example.net:3479" in servers
         assert mapped.hex() in run(*visitor.prefix, sys.executable, "-c", STUN_CLIENT, public)
+
+
+@pytest.mark.parametrize("action", ["restart coturn", "restart nftables", "reload nftables"])
+def test_coturn_never_stays_without_its_firewall_rules(deployment, action):
+    host = deployment.hosts[2]
+    host.sh(f"systemctl start nftables; nft delete table inet aurora_relay; systemctl {action}")
+    wait_until(lambda: "aurora_relay" in host.sh("nft list tables"), TIMEOUT_S, "they are loaded")
+    wait_until(lambda: host.sh("systemctl is-active coturn || true") == "active", TIMEOUT_S,
+               "coturn runs")  # fmt: skip
 
 
 def test_lists_and_the_library_are_compressed(deployment):
@@ -282,7 +293,6 @@ def test_two_strangers_exchange_greetings_and_outlive_a_host(deployment):
             ids = {window.says(r"hello from (visitor-\S+)", TIMEOUT_S) for window in (one, other)}
             assert [listed()[peer_id] for peer_id in ids] == ["browser", "browser"]
             assert "host1" in set(map(home_of, ids)), "choose other addresses for the visitors"
-            # Both pages use host1's HAProxy, because it is their first endpoint.
             with deployment.disconnected(deployment.hosts[0]):
                 wait_until(lambda: set(map(home_of, ids)) <= {"host2", "host3"}, TIMEOUT_S,
                            ("both pages are registered at the others", one.lines))  # fmt: skip

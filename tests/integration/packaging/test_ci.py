@@ -125,7 +125,8 @@ def test_changed_file_selects_its_tests(repository, path, expected):
 ])
 def test_webrtc_code_selects_only_subjects_that_make_calls(repository, path):
     write(repository / "clients" / path)
-    assert set(selected(repository)) - {"console", "signalling"} == {"calls", "clients", "docs"}
+    subjects = set(selected(repository)) - {"console", "signalling"}
+    assert subjects == {"calls", "clients", "docs", "networks"}
 
 
 @pytest.mark.parametrize("path", [

@@ -22,6 +22,7 @@ import json
 import os
 import shutil
 import signal
+import socket
 import socketserver
 import subprocess
 import sys
@@ -72,8 +73,9 @@ class CommandServer(socketserver.ThreadingTCPServer):
     daemon_threads = True
     request_queue_size = 64
 
-    def __init__(self, client_root: Path) -> None:
-        super().__init__(("127.0.0.1", 0), CommandHandler)
+    def __init__(self, client_root: Path, is_ipv6: bool) -> None:
+        self.address_family = socket.AF_INET6 if is_ipv6 else socket.AF_INET
+        super().__init__(("::1" if is_ipv6 else "127.0.0.1", 0), CommandHandler)
         self.client_root = client_root
         self.commands: list[dict[str, Any]] = []
         self.results: dict[int, dict[str, Any]] = {}
@@ -148,11 +150,12 @@ class Runtime:
     goes before its command line, and `flags` after it. The first command waits for the start."""
 
     def __init__(self, kind: str, folder: Path, release: Release = TODAY,
-                 prefix: Sequence[str] = (), flags: Sequence[str] = ()) -> None:  # fmt: skip
+                 prefix: Sequence[str] = (), flags: Sequence[str] = (),
+                 is_ipv6: bool = False) -> None:  # fmt: skip
         folder.mkdir(parents=True, exist_ok=True)
         self.kind, self.log_path = kind, folder / "output.log"
-        self.server = CommandServer(client_root(release, folder))
-        url = f"http://127.0.0.1:{self.server.server_address[1]}/"
+        self.server = CommandServer(client_root(release, folder), is_ipv6)
+        url = f"http://{'[::1]' if is_ipv6 else '127.0.0.1'}:{self.server.server_address[1]}/"
         variables = {"PATH": os.environ["PATH"], "HOME": str(folder),
                      "PYTHONPATH": str(self.server.client_root / "clients/python")}  # fmt: skip
         # The runtime has its own session, so tests/run could not kill it after an interruption.

@@ -18,7 +18,7 @@ import socket
 import struct
 import threading
 import time
-from typing import Callable, Iterator
+from typing import Callable, ContextManager, Iterator
 
 from harness import run
 from home_router import IFF_NO_PI, IFF_TUN, TUNSETIFF
@@ -27,6 +27,18 @@ from own_network import CLONE_NEWNET, own_loopback
 LIBC = ctypes.CDLL(None, use_errno=True)
 NAMESPACE = "/proc/thread-self/ns/net"
 POLL_S = 0.05  # how soon the thread notices a new host, or close()
+
+
+@contextlib.contextmanager
+def entered(namespace: int) -> Iterator[None]:
+    """Sockets and processes that this thread creates in the block stay in the namespace."""
+    with open(NAMESPACE, "rb") as before:
+        if LIBC.setns(namespace, CLONE_NEWNET) != 0:
+            raise OSError(ctypes.get_errno(), "setns")
+        try:
+            yield
+        finally:
+            LIBC.setns(before.fileno(), CLONE_NEWNET)
 
 
 class Host:
@@ -41,16 +53,8 @@ class Host:
             run("ip", "-batch", "-", input=f"address add {address}/24 dev eth0\n"
                 "link set eth0 up\nroute add default dev eth0\n")  # fmt: skip
 
-    @contextlib.contextmanager
-    def entered(self) -> Iterator[None]:
-        """Sockets and processes that this thread creates in the block stay on this host."""
-        with open(NAMESPACE, "rb") as before:
-            if LIBC.setns(self.namespace, CLONE_NEWNET) != 0:
-                raise OSError(ctypes.get_errno(), "setns")
-            try:
-                yield
-            finally:
-                LIBC.setns(before.fileno(), CLONE_NEWNET)
+    def entered(self) -> ContextManager[None]:
+        return entered(self.namespace)
 
 
 class WideNetwork(threading.Thread):
