@@ -20,9 +20,9 @@ from wide_network import Host, WideNetwork
 NODE_ADDRESS = "203.0.113.1"
 ONE_WAY_S = 0.01  # so that simultaneous offers cross, and data is in flight during close()
 # As behind a home router, a path needs the candidates of both sides. Without this, ICE would find a
-# moved device by itself, and hide lost messages.
+# moved device by itself, and hide lost messages. mDNS reaches only the device itself.
 FIREWALL = """table ip firewall { chain input {
-    type filter hook input priority 0; iifname eth0 ct state new drop; }; }
+    type filter hook input priority 0; iifname eth0 udp dport != 5353 ct state new drop; }; }
 """
 CLIENTS = {"": TODAY, **{release.version: release for release in RELEASES}}
 

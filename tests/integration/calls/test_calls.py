@@ -13,6 +13,7 @@ from typing import Any
 import pytest
 
 from call_lab import Lab, in_release_check, lab, shared_lab  # noqa: F401 (fixtures)
+from rtc_peers import TIMEOUT_S, Channel, Peer
 
 pytestmark = pytest.mark.extended("needs root and browsers", minutes=2)
 
@@ -56,3 +57,66 @@ def test_simultaneous_calls_both_succeed(lab: Lab, smaller: str, larger: str) ->
         wait().ping()
     assert one.accept().state()["peer_id"] == other.id
     assert other.accept().state()["peer_id"] == one.id
+
+
+def check_media(channel: Channel, kinds: list[str]) -> None:
+    channel.wait_for(lambda seen: sorted(seen["tracks"]) == kinds, "the tracks arrive")
+    if "video" in kinds:
+        channel.wait_for(lambda _: any(row.get("framesDecoded") for row in channel.call("stats")),
+                         "a video frame is decoded")  # fmt: skip
+    channel.ping()
+
+
+def exchange_media(peers: list[Peer], caller_kinds: list[str], callee_kinds: list[str]) -> None:
+    caller, callee = peers
+    caller.call("enable_camera", caller_kinds)
+    callee.call("enable_camera", callee_kinds)
+    check_media(caller.connect(callee.id), callee_kinds)
+    check_media(callee.accept(), caller_kinds)
+
+
+# 1.9.0 rolls its offer back if it has the smaller ID, after which Chromium rejects Firefox's offer.
+VIDEO = [pair for pair in both_orders(BROWSERS, [*BROWSERS, "chromium-1.9.0", "firefox-1.9.0"])
+         if pair != ("chromium-1.9.0", "firefox")]  # fmt: skip
+
+
+@pytest.mark.parametrize("smaller, larger", pairs(VIDEO, both_orders(["chromium"], ["firefox"])))
+def test_both_sides_add_video_at_once(lab: Lab, smaller: str, larger: str) -> None:  # noqa: F811
+    exchange_media(lab.peers_on(smaller, larger), ["audio", "video"], ["audio", "video"])
+
+
+@pytest.mark.parametrize("kinds", [("video", "audio"), ("audio", "video")], ids="-".join)
+@pytest.mark.parametrize("smaller, larger", both_orders(BROWSERS, BROWSERS))
+def test_sides_add_different_tracks_at_once(
+    lab: Lab, smaller: str, larger: str, kinds: tuple[str, str]  # noqa: F811
+) -> None:
+    """The answer cannot carry the track of the side that gives way, so it must offer again."""
+    exchange_media(lab.peers_on(smaller, larger), [kinds[0]], [kinds[1]])
+
+
+# Each kind is once on each side.
+RING = [("chromium", "python"), ("python", "firefox"), ("firefox", "chromium")]
+
+
+@pytest.mark.parametrize("source, target", pairs(CURRENT, RING))
+def test_close_delivers_sent_data(lab: Lab, source: str, target: str) -> None:  # noqa: F811
+    sender, recipient = lab.peers_on(source, target)
+    outgoing, incoming = sender.connect(recipient.id), recipient.accept()
+    outgoing.call("send_and_close", 16, 62_500)
+    seen = incoming.wait_closed()
+    assert (seen["bytes"], seen["close_reason"]) == (1_000_000, None)
+
+
+@pytest.mark.parametrize("source, target", pairs(CURRENT, [*RING, ("chromium", "chromium")]))
+def test_one_channel_per_request(lab: Lab, source: str, target: str) -> None:  # noqa: F811
+    client, server = lab.peers_on(source, target)
+    requests = [f"ping {number}" for number in range(10)]
+    replies = client.call("request_on_new_channels", server.id, TIMEOUT_S / 2, requests)
+    assert replies == [f"pong {number}" for number in range(10)]
+
+
+@pytest.mark.parametrize("browser", BROWSERS)
+def test_browser_meets_the_contract_of_the_mock(lab: Lab, browser: str) -> None:  # noqa: F811
+    lab.runtime(browser).evaluate("""
+        const { checkContract } = await import('/tests/web/rtc/contract.mjs');
+        await checkContract(RTCPeerConnection);""")

@@ -13,12 +13,13 @@ addEventListener('unhandledrejection', ({ reason }) => uncaught.push(describe(re
 const pause = () => new Promise((resolve) => setTimeout(resolve, RETRY_MS));
 const describe = (error) => ({ error: `${error}\n${error?.stack}`, code: error?.code });
 
-/* The signalling messages, without most of their SDP, for the report of a failed test. */
+/* For the report of a failed test: events, and signalling messages without most of their SDP. */
 const trace = [];
+const log = (text) => trace.push(`${new Date().toISOString()} ${text}`);
 function record(direction, text) {
   if (typeof text !== 'string' || !/"rtc"|"error"/.test(text)) return;
   const brief = text.replace(/v=0[^"]*?(ice-ufrag:[^\\]*)[^"]*/, '$1');
-  trace.push(`${new Date().toISOString()} ${direction} ${brief}`);
+  log(`${direction} ${brief}`);
 }
 globalThis.WebSocket = class extends WebSocket {
   constructor(...args) {
@@ -35,6 +36,7 @@ globalThis.WebSocket = class extends WebSocket {
 /** Records a channel's events, and returns its index.
  * @param {any} peer @param {string} otherId @param {RTCDataChannel} channel */
 function observe(peer, otherId, channel) {
+  const { connection } = channel;
   const seen = { peer_id: otherId, label: channel.label, texts: [], bytes: 0, tracks: [],
                  is_closed: false, close_reason: null };
   channel.addEventListener('message', ({ data }) => {
@@ -46,9 +48,11 @@ function observe(peer, otherId, channel) {
     seen.is_closed = true;
     seen.close_reason = channel.closeReason ? describe(channel.closeReason) : null;
   });
-  channel.connection.addEventListener('track', ({ track }) => seen.tracks.push(track.kind));
-  for (const track of peer.camera?.getTracks() ?? [])
-    channel.connection.addTrack(track, peer.camera);
+  const logEvent = ({ type }) => log(`${type} with ${otherId}: ${connection.connectionState}`);
+  for (const type of ['error', 'close']) channel.addEventListener(type, logEvent);
+  connection.addEventListener('connectionstatechange', logEvent);
+  connection.addEventListener('track', ({ track }) => seen.tracks.push(track.kind));
+  for (const track of peer.camera?.getTracks() ?? []) connection.addTrack(track, peer.camera);
   peer.seen.push(seen);
   return peer.channels.push(channel) - 1;
 }
@@ -116,16 +120,17 @@ const commands = {
   evaluate: (body) => new AsyncFunction('peers', body)(peers),
   take_report: () => ({ uncaught: uncaught.splice(0), trace: trace.splice(0) }),
 
-  /* The peer will add audio and video as soon as a channel opens. Avoids getUserMedia(), whose
-   * permission would change the ICE candidates of all peers in the page. */
-  enable_camera(id) {
+  /* The peer will add these kinds of tracks as soon as a channel opens. Avoids getUserMedia(),
+   * whose permission would change the ICE candidates of all peers in the page. */
+  enable_camera(id, kinds) {
     const peer = peers[id];
     const canvas = Object.assign(document.createElement('canvas'), { width: 160, height: 120 });
     const context = canvas.getContext('2d');
     peer.painter = setInterval(() => context.fillRect(0, 0, 10, 10), 200);
     peer.audio = new AudioContext();
-    peer.camera = new MediaStream([...peer.audio.createMediaStreamDestination().stream.getTracks(),
-                                   ...canvas.captureStream().getTracks()]);
+    const streams = { audio: peer.audio.createMediaStreamDestination().stream,
+                      video: canvas.captureStream() };
+    peer.camera = new MediaStream(kinds.flatMap((kind) => streams[kind].getTracks()));
   },
 
   async stats(id, index) {
