@@ -120,8 +120,9 @@ def test_changed_file_selects_its_tests(repository, path, expected):
 
 
 @pytest.mark.parametrize("path", [
-    *(f"web/{name}.js" for name in ("rtc", "calls", "negotiation", "ice_servers")),
+    *(f"web/{name}.js" for name in ("rtc", "calls", "negotiation", "ice_servers", "signals")),
     *(f"python/aurora_p2p/{name}.py" for name in ("call", "channel", "ice_servers")),
+    "python/aurora_p2p/peer_connection.py",
 ])
 def test_webrtc_code_selects_only_subjects_that_make_calls(repository, path):
     write(repository / "clients" / path)
