@@ -491,13 +491,17 @@ static bool visitor_may_send(struct connect *connect, struct http_exchange *exch
     struct api *api = connect->conn.api;
     bool is_closed = !(connect->asked->type->flags & CONNECT_FOR_VISITORS);
     bool is_large = message->text.len > HTTP_BODY_MAX_BYTES;
+    /* Data for other peers has its own allowance. Otherwise, a burst of calls would make the
+     * lookups and heartbeats of all pages at that address fail. */
+    enum rate_kind kind =
+        (connect->asked->type->flags & CONNECT_LARGE) ? RATE_MESSAGES : RATE_REQUESTS;
 
     if (!caller_is_public(&caller))
         return true;
     if ((is_closed || is_large) && !connect_take_id(connect, exchange, message))
         return false;
     /* A large message must get its own error, because no wait would let it pass the rate limit. */
-    return visitor_check_rate(api, exchange, &caller, RATE_REQUESTS,
+    return visitor_check_rate(api, exchange, &caller, kind,
                               is_large ? HTTP_BODY_MAX_BYTES : message->text.len) &&
            visitor_check_unused(api, exchange, &caller, is_closed, "type",
                                 "send this type of message") &&

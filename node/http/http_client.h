@@ -28,7 +28,9 @@ struct http_client {
     uint64_t hash;
     struct addr key;
     size_t conn_count, stream_count;
-    size_t group_count; /* for the application: the groups that its WebSockets have joined */
+    size_t unresponsive_count; /* WebSockets with a ping unanswered for WEBSOCKET_LATE_MS */
+    uint64_t probe_ms;         /* when websocket_probe_all() last took effect, or 0 */
+    size_t group_count;        /* for the application: the groups that its WebSockets have joined */
     struct idle_client idle;
     struct fair_owner work[HTTP_TURNS];
     size_t message_bytes; /* bytes reserved for large incoming messages (http_budget.h) */

@@ -184,3 +184,5 @@
     16384                       /* messages are collected up to this size and then sent together */
 #define WEBSOCKET_PING_MS 20000 /* proxies close connections that are silent for a minute */
 #define WEBSOCKET_PONG_MS 20000 /* time limit for the pong; same as HTTP_UNHEARD_MS */
+/* A WebSocket whose pong is this late is probably dead. It stays open, so a mistake is harmless. */
+#define WEBSOCKET_LATE_MS 1500

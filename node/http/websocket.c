@@ -111,6 +111,14 @@ const char *websocket_refusal(const struct websocket *websocket)
 
 /* --- Control frames --- */
 
+static void websocket_set_unresponsive(struct websocket *websocket, bool is_unresponsive)
+{
+    if (websocket->is_unresponsive == is_unresponsive)
+        return;
+    websocket->is_unresponsive = is_unresponsive;
+    http_stream_client(&websocket->stream)->unresponsive_count += is_unresponsive ? 1 : SIZE_MAX;
+}
+
 /* Records that the client is alive. Called when it has answered a ping or sent more of a large
  * message. */
 static void websocket_lives(struct websocket *websocket)
@@ -118,6 +126,7 @@ static void websocket_lives(struct websocket *websocket)
     if (websocket->pong_by_ms == 0)
         return;
     websocket->pong_by_ms = 0;
+    websocket_set_unresponsive(websocket, false);
     websocket->functions->on_pong(websocket);
 }
 
@@ -424,16 +433,21 @@ static bool on_websocket_time(struct http_stream *stream)
 {
     struct websocket *websocket = websocket_of(stream);
     uint64_t now_ms = websocket->http->now_ms;
+    uint64_t probe_ms = http_stream_client(stream)->probe_ms;
 
     if (websocket_is_silent(websocket))
         return false;
+    if (websocket->pong_by_ms != 0 &&
+        websocket->pong_by_ms + WEBSOCKET_LATE_MS <= now_ms + WEBSOCKET_PONG_MS)
+        websocket_set_unresponsive(websocket, true);
     if (websocket->is_in_message && now_ms >= websocket->message_by_ms)
         websocket_close(websocket, CLOSE_POLICY, "timed out waiting for the rest of the message");
     if (websocket->wake_at_ms != 0 && now_ms >= websocket->wake_at_ms) {
         websocket->wake_at_ms = 0;
         http_stream_wake(stream);
     }
-    if (now_ms >= websocket->ping_at_ms) {
+    if (now_ms >= websocket->ping_at_ms || websocket->probe_ms != probe_ms) {
+        websocket->probe_ms = probe_ms;
         websocket->owes_ping = true;
         websocket->ping_at_ms = now_ms + websocket->ping_every_ms;
         http_stream_wake(stream);
@@ -464,6 +478,12 @@ void websocket_check(struct websocket *websocket, uint64_t ms)
     http_stream_wake(&websocket->stream);
 }
 
+void websocket_probe_all(struct http_client *client, uint64_t now_ms)
+{
+    if (now_ms >= client->probe_ms + WEBSOCKET_LATE_MS)
+        client->probe_ms = now_ms;
+}
+
 bool websocket_is_silent(const struct websocket *websocket)
 {
     return websocket->pong_by_ms != 0 && websocket->pong_by_ms <= websocket->http->now_ms;
@@ -481,6 +501,7 @@ static void on_websocket_free(struct http_stream *stream)
 {
     struct websocket *websocket = websocket_of(stream);
 
+    websocket_set_unresponsive(websocket, false);
     websocket_reading_leave(websocket);
     message_free(websocket);
     buffer_free(&websocket->output);

@@ -105,6 +105,8 @@ struct websocket {
     uint8_t pong[WEBSOCKET_CONTROL_MAX_BYTES];
     size_t pong_bytes;
     uint64_t ping_every_ms, ping_at_ms;
+    uint64_t probe_ms;        /* the client's `probe_ms` for which a ping was last sent */
+    bool is_unresponsive;     /* counted in the client's `unresponsive_count` */
     uint64_t wake_at_ms;      /* when to wake the application, or 0 */
     uint64_t pong_by_ms;      /* deadline for the client's pong, or 0 if none is expected */
     unsigned close_code;      /* 0 while the connection is open */
@@ -122,6 +124,8 @@ void websocket_wake_at(struct websocket *, uint64_t ms);
 /* Pings the client now, unless an earlier ping is still unanswered. Closes the connection if no
  * pong arrives within `ms`. */
 void websocket_check(struct websocket *, uint64_t ms);
+/* Pings all of the client's WebSockets soon, so that its `unresponsive_count` gets up to date. */
+void websocket_probe_all(struct http_client *, uint64_t now_ms);
 /* Returns true if the client has failed to answer a ping in time. */
 bool websocket_is_silent(const struct websocket *);
 /* Returns the reason why a message was refused, as a string literal. */

@@ -11,6 +11,7 @@
 #include "base/json_scan.h"
 #include "crypto/key.h"
 #include "gossip/health/placement.h"
+#include "node/http/websocket.h"
 #include "node/registry/api/api_answer.h"
 #include "node/system/net.h"
 
@@ -86,6 +87,22 @@ bool visitor_check_limit(struct api *api, struct http_exchange *exchange,
     return false;
 }
 
+/* When a proxy's host dies, its WebSockets stay open until their pings time out, while their pages
+ * already reconnect. So unresponsive WebSockets do not count, and a refusal starts a search for
+ * them. A visitor may ignore pings on purpose, so at most --visitor-limit of them are exempt. */
+static bool visitor_check_streams(struct api *api, struct http_exchange *exchange,
+                                  const struct caller *caller)
+{
+    struct http_client *client = http_exchange_client(exchange);
+    size_t limit = api->options.visitor_limit;
+    size_t exempt_count = client->unresponsive_count < limit ? client->unresponsive_count : limit;
+
+    if (visitor_check_limit(api, exchange, caller, client->stream_count - exempt_count, "streams"))
+        return true;
+    websocket_probe_all(client, api->http.now_ms);
+    return false;
+}
+
 bool visitor_admit_stream(struct api *api, struct http_exchange *exchange,
                           const struct caller *caller)
 {
@@ -93,8 +110,7 @@ bool visitor_admit_stream(struct api *api, struct http_exchange *exchange,
         return true;
     exchange->is_last = true; /* a proxy must not reuse a connection that counts for one visitor */
     if (http_exchange_assign_client(exchange, &caller->from))
-        return visitor_check_limit(api, exchange, caller,
-                                   http_exchange_client(exchange)->stream_count, "streams");
+        return visitor_check_streams(api, exchange, caller);
     api_error(api, exchange, 400,
               "a public token cannot open a stream behind a pipelined request; use a new "
               "connection");

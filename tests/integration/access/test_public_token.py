@@ -257,6 +257,41 @@ async def test_each_address_has_its_own_limit_of_peers(cluster):
         assert await connection.status("register", **moved) == 200
 
 
+async def until_stream_is_free(visitor, is_free=True):
+    """Waits in a thread, so that WebSockets answer pings. Ends before their first regular ping."""
+
+    def is_reached():
+        return visitor.request("HEAD", "/v1/watch").ok == is_free
+
+    await asyncio.to_thread(wait_until, is_reached, 15, f"a stream is free: {is_free}")
+
+
+@pytest.mark.extended("waits for late pongs")
+async def test_a_bounded_number_of_unresponsive_websockets_do_not_count(cluster):
+    async with Site(cluster, "--visitor-limit", "1") as site:
+        ann, bob, eve = (site.visitor(address) for address in (ANN, BOB, EVE))
+
+        async def connect_and_stall(visitor):
+            transport = (await visitor.connect()).socket.transport
+            transport.pause_reading()
+            visitor.request("HEAD", "/v1/watch")
+            return transport
+
+        slow, dead, _ = [await connect_and_stall(visitor) for visitor in (ann, bob, eve)]
+        for visitor in (ann, bob, eve):
+            await until_stream_is_free(visitor)
+        slow.resume_reading()
+        await until_stream_is_free(ann, False)
+        await bob.connect()
+        dead.abort()
+        await connect_and_stall(eve)
+        # Once a later WebSocket is exempt, the node has noticed the changes above.
+        for later in (site.visitor("198.51.100.3"), site.visitor("198.51.100.4")):
+            await connect_and_stall(later)
+            await until_stream_is_free(later)
+        assert [v.request("HEAD", "/v1/watch").status_code for v in (bob, eve)] == [429, 429]
+
+
 async def test_each_forwarded_address_has_its_own_limit_of_streams_and_groups(cluster):
     async with Site(cluster, "--visitor-limit", "3") as site:
         ann, eve = site.visitor(ANN), site.visitor(EVE)
@@ -267,7 +302,7 @@ async def test_each_forwarded_address_has_its_own_limit_of_streams_and_groups(cl
             with pytest.raises(websockets.InvalidHandshake, match="429"):
                 await eve.connect()
             other = await ann.connect()
-        wait_until(lambda: eve.request("HEAD", "/v1/watch").ok, 10, "the closed stream is free")
+        await until_stream_is_free(eve)
 
         joins = [(first, "a"), (first, "b"), (second, "a"), (second, "b"), (other, "b")]
         statuses = [await connection.status("join", group=group) for connection, group in joins]
@@ -301,6 +336,17 @@ async def test_large_messages_use_up_only_the_rate_of_their_own_address(cluster)
                 break
         assert response.get("status") == 429 and "rate limit" in response["error"]
         assert await ann.status("send", to="visitor-a", data="x" * 65_000) == 200
+
+
+async def test_a_burst_of_messages_does_not_block_other_requests_of_the_address(cluster):
+    async with Site(cluster) as site:
+        caller, other = [await site.visitor(ANN).page(f"visitor-{name}") for name in "ab"]
+        data = "x" * 65_000
+        for _ in range(50):
+            if (status := await caller.status("send", to="visitor-a", data=data)) != 200:
+                break
+        assert status == 429
+        assert [await other.status("heartbeat", padding=data) for _ in range(5)] == [200] * 5
 
 
 def test_a_stranger_who_renews_a_peer_pays_for_it(cluster):

@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+/* classroom.mjs - many pages with the real client and a mock RTCPeerConnection; see classroom.py */
+import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { DiscoveryClient } from '../../../clients/web/aurora.js';
+import { TICK_MS } from '../../web/rtc/clock.mjs';
+import { MockConnection } from '../../web/rtc/mock_connection.mjs';
+
+const { scenario, endpoints, apiKey, pageCount, hostPids, metrics } = JSON.parse(process.argv[2]);
+const ARRIVAL_MS = 5000;
+const CALLS_PER_PAGE = 5;
+const DEADLINE_MS = 60000;
+/* Nodes count a visitor's messages by size, so descriptions are about as long as a browser's: with
+ * a local and a public candidate, and one more for each TURN URL. */
+const DESCRIPTION_BYTES = 800;
+const CANDIDATE_BYTES = 150;
+
+let lastId = 0;
+const byFingerprint = new Map();
+const world = {
+  connections: new Set(), deadRelays: [], gatheringMs: 200, needsRelay: scenario === 'relayed',
+  nextId: () => String(++lastId), random: Math.random,
+};
+const browser = { host: { world, isUp: true, network: 'school' },
+                  post: (ms, run) => setTimeout(run, ms) };
+globalThis.RTCPeerConnection = class extends MockConnection {
+  constructor(configuration) {
+    super(browser, configuration);
+    byFingerprint.set(String(lastId), this);
+    /* The mock would compare all pairs of connections, which takes more CPU than the clients do. */
+    const connections = { delete: () => world.connections.delete(this),
+                          [Symbol.iterator]: () => this.#partners.values() };
+    this.world = { ...world, connections };
+  }
+
+  get #partners() {
+    const other = byFingerprint.get(/fingerprint:(\d+)/.exec(this.remoteDescription.sdp)[1]);
+    return world.connections.has(other) ? [other] : [];
+  }
+
+  get localDescription() {
+    const description = super.localDescription;
+    if (!description) return null;
+    const { type, sdp } = description;
+    const bytes = DESCRIPTION_BYTES + CANDIDATE_BYTES * (sdp.match(/ turns?:/g)?.length ?? 0);
+    return { type, sdp: `${`${sdp}a=padding:`.padEnd(bytes, 'x')}\r\n` };
+  }
+};
+setInterval(() => world.connections.forEach((connection) => connection.tick()), TICK_MS);
+
+const failures = {};
+const countFailure = (what) => { failures[what] = (failures[what] ?? 0) + 1; };
+
+/* Counts the signalling messages by kind, and those that got 429. */
+const signals = {};
+class CountingClient extends DiscoveryClient {
+  send(peerId, data) {
+    const count = (kind) => { signals[kind] = (signals[kind] ?? 0) + 1; };
+    const sending = super.send(peerId, data);
+    if (data.rtc) sending.then(() => count(data.rtc.description?.type ?? 'candidate'),
+                               (error) => count(error.status ?? error.code));
+    return sending;
+  }
+}
+
+async function until(isTrue) {
+  for (const endAt = Date.now() + DEADLINE_MS; !isTrue() && Date.now() < endAt;) await sleep(50);
+}
+
+async function openPage() {
+  const client = new CountingClient({
+    endpoints, apiKey, peerId: `visitor-${randomUUID()}`, archetypes: ['browser'],
+    address: 'browser',
+  });
+  client.on('connection', ({ channel }) => channel.send('hello'));
+  client.on('unknown', () => countFailure('lost lease'));
+  await client.startHeartbeat();
+  await client.registered;
+  return client;
+}
+
+const arrive = (visit) => Promise.all(Array.from({ length: pageCount }, (_, index) =>
+  sleep(index * ARRIVAL_MS / pageCount).then(visit)));
+
+async function callEachOther() {
+  let openCount = 0, connected = 0;
+  const beganAt = Date.now();
+  const onError = (action) => (error) => countFailure(`${action} ${error.status ?? error.code}`);
+  const visit = async () => {
+    const client = await openPage();
+    openCount++;
+    await until(() => openCount > CALLS_PER_PAGE);
+    const others = await client.discover(
+      { archetypes: 'browser', exclude: client.peerId, sample: CALLS_PER_PAGE });
+    await Promise.all(others.map((peer) =>
+      client.connect(peer.peer_id).then(() => connected++, onError('connect'))));
+  };
+  await arrive(() => visit().catch(onError('page')));
+  return { connected, signals, seconds: (Date.now() - beganAt) / 1000 };
+}
+
+async function loseHost() {
+  const pages = await arrive(openPage);
+  const isBack = ({ socket }) => socket?.isOpen && socket.endpoint !== endpoints[0];
+  /* A dead host closes no connections, and neither does a stopped process. */
+  for (const pid of hostPids) process.kill(pid, 'SIGSTOP');
+  const diedAt = Date.now();
+  await until(() => pages.every(isBack));
+  const seconds = (Date.now() - diedAt) / 1000;
+  const response = await fetch(metrics.url, { headers: { 'X-Api-Key': metrics.apiKey } });
+  const sockets = Number(/^aurora_http_connects (\d+)/m.exec(await response.text())[1]);
+  let reachable = 0;
+  for (const page of pages) page.once('message', () => reachable++);
+  await Promise.all(pages.map((page, index) => page.send(pages.at(index - 1).peerId, 'hello')
+    .catch((error) => countFailure(`send ${error.status ?? error.code}`))));
+  await until(() => reachable === pageCount || Object.keys(failures).length > 0);
+  return { reachable, sockets, seconds };
+}
+
+const result = await (scenario.startsWith('dead') ? loseHost() : callEachOther());
+process.stdout.write(`${JSON.stringify({ ...result, failures })}\n`, () => process.exit());

@@ -1,0 +1,122 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: Apache-2.0
+"""Measures many pages at one address, on three nodes with the limits of the public site's guide.
+
+direct, relayed  60 pages arrive within five seconds, and call five others each.
+dead-proxy       200 pages lose their HAProxy's host. Their node stays, and keeps the dead sockets.
+dead-node        200 pages lose the host of both their HAProxy and their node.
+
+All pages use one HAProxy and one node, which is the worst case. `seconds` counts from the first
+arrival to the last call, or from the host's death until all pages are back. `sockets` counts the
+WebSockets at their node at that time, including dead ones.
+"""
+
+from __future__ import annotations
+
+import argparse
+import contextlib
+import json
+import re
+import socket
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+sys.path.insert(0, str(HERE.parent / "support"))
+
+import manual  # noqa: E402
+from harness import Cluster, Node, aurora, secret_file, wait_until  # noqa: E402
+
+PAGE_COUNTS = {"direct": 60, "relayed": 60, "dead-proxy": 200, "dead-node": 200}
+PERMISSIONS = ("public", "read", "register:browser/visitor-*", "send:browser")
+PROXY = """
+global
+    nbthread 1
+    maxconn 1000
+listen site
+    mode http
+    bind fd@{listener}
+    timeout connect 10s
+    timeout client 1h
+    timeout server 1h
+    http-request set-header X-Forwarded-For 198.51.100.1
+    server node {node}
+"""
+
+
+def guide_limits() -> dict[str, str]:
+    page = manual.page("public-site-setup")
+    limits = dict(re.findall(r"(?m)^(client-\w+|visitor-limit) = (\d+)$", page))
+    assert "client-registrations" in limits
+    return limits
+
+
+def start_nodes(cluster: Cluster, limits: dict[str, str]) -> str:
+    """Returns the page's token. The relays are only listed, and never contacted."""
+    options = [f"--{name}={value}" for name, value in limits.items()]
+    options += ["--key-file", secret_file(cluster.folder / "keys", aurora("key", "new"))]
+    options += ["--turn-secret-file", secret_file(cluster.folder / "turn", "north")]
+    options += ["--access=all", "--trust-proxy=127.0.0.1"]
+    for number in (1, 2, 3):
+        relay = f"--service=turn 127.0.0.{number}"
+        relays = [f"{relay}:3479 check=none", f"{relay}:443 archetype=turn-tls check=none"]
+        node = cluster.add(f"host{number}", options + relays)
+        new_token = ("token", "new", "--data", node.data)
+        node.session.headers["X-Api-Key"] = aurora(*new_token, "--can=admin")
+    cluster.wait_all_alive()
+    for node in cluster.nodes:
+        wait_until(lambda: len(node.get("/v1/ice").json().get("ice_servers", [])) == 6, 30, "TURN")
+    return aurora(*new_token, *(f"--can={permission}" for permission in PERMISSIONS))
+
+
+@contextlib.contextmanager
+def proxy_for(node: Node, folder: Path) -> Iterator[tuple[str, int]]:
+    """Yields the URL and the process ID of an HAProxy."""
+    with socket.create_server(("127.0.0.1", 0), backlog=1000) as listener:
+        port, descriptor = listener.getsockname()[1], listener.fileno()
+        config = folder / f"haproxy-{port}.cfg"
+        config.write_text(PROXY.format(listener=descriptor, node=node.http))
+        with subprocess.Popen(["haproxy", "-db", "-f", config], pass_fds=[descriptor]) as process:
+            try:
+                yield f"http://127.0.0.1:{port}", process.pid
+            finally:
+                process.kill()
+
+
+def measure(cluster: Cluster, scenario: str, limits: Sequence[str] = ()) -> dict:
+    token = start_nodes(cluster, guide_limits() | dict(limit.split("=") for limit in limits))
+    first, second, _ = cluster.nodes
+    targets = [first if scenario == "dead-node" else second, second, second]
+    with contextlib.ExitStack() as stack:
+        stack.callback(first.kill)
+        urls, pids = zip(*(stack.enter_context(proxy_for(n, cluster.folder)) for n in targets))
+        settings = {"scenario": scenario, "endpoints": urls, "apiKey": token}
+        settings |= {"pageCount": PAGE_COUNTS[scenario], "hostPids": [pids[0], first.process.pid]}
+        admin = second.session.headers["X-Api-Key"]
+        settings["metrics"] = {"url": second.url("/metrics"), "apiKey": admin}
+        command = ["node", HERE / "classroom.mjs", json.dumps(settings)]
+        return json.loads(subprocess.check_output(command, timeout=180))
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    parser.add_argument("--only", action="append", choices=PAGE_COUNTS)
+    parser.add_argument("--limit", action="append", default=[], metavar="OPTION=N")
+    arguments = parser.parse_args()
+    for scenario in arguments.only or PAGE_COUNTS:
+        with tempfile.TemporaryDirectory() as folder:
+            cluster = Cluster(Path(folder))
+            try:
+                print(scenario, measure(cluster, scenario, arguments.limit), flush=True)
+            finally:
+                for node in cluster.nodes:
+                    node.kill()
+
+
+if __name__ == "__main__":
+    main()

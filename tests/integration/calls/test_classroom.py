@@ -1,0 +1,20 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Many pages at one address work within the guide's limits. classroom.py prints their times."""
+
+import pytest
+
+from classroom import measure
+
+pytestmark = pytest.mark.extended("needs HAProxy and Node.js")
+
+
+@pytest.mark.parametrize("scenario", ["direct", "relayed"])
+def test_sixty_pages_call_five_others_each(cluster, scenario):
+    result = measure(cluster, scenario)
+    assert (result["connected"], result["failures"]) == (300, {}), result
+
+
+def test_two_hundred_pages_return_before_their_dead_sockets_time_out(cluster):
+    result = measure(cluster, "dead-proxy")
+    assert (result["reachable"], result["failures"]) == (200, {}), result
+    assert result["sockets"] > 300, result
