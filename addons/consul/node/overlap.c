@@ -9,6 +9,7 @@
 #include "base/mem.h"
 
 #define LONGEST_DEFAULT_RULE 261 /* Host(``) with the longest host name */
+#define CATCH_ALL_PRIORITY   1   /* by convention, also for routers of Traefik's other providers */
 
 struct overlap_pass {
     struct routing *routing;
@@ -240,8 +241,7 @@ static void overlap_add_sidecar(struct routing *routing, uint64_t router, struct
     table_add(&routing->sidecars, router, sidecar);
 }
 
-/* Compares two containers, which may be the same. Traefik's Docker provider may have the lower
- * router in its original form, so a tie remains even if the catalogue changes or omits it. */
+/* Compares two containers, which may be the same. */
 static void overlap_compare(struct overlap_pass *pass, struct container *back,
                             struct container *front)
 {
@@ -256,8 +256,7 @@ static void overlap_compare(struct overlap_pass *pass, struct container *back,
                 continue;
             bool is_unguarded =
                 overlap_is_unguarded(&lower[i], &upper[k], back->labels, back == front);
-            front->labels->has_guard_gap |=
-                upper[k].has_guard && (is_unguarded || overlap_ties(&lower[i], &upper[k]));
+            front->labels->has_guard_gap |= upper[k].has_guard && is_unguarded;
             if (back->definer == NULL || back->is_unguarded)
                 continue;
             back->is_unguarded = is_unguarded;
@@ -322,6 +321,50 @@ static bool overlap_has_service_middleware(const struct labels *labels)
     return false;
 }
 
+static uint64_t overlap_priority_key(int64_t priority)
+{
+    return fnv64_add(FNV64_START, span_of(&priority, sizeof priority));
+}
+
+static bool overlap_has_tie(const struct table *by_priority, const struct guard_router *upper)
+{
+    const struct guard_router *lower;
+
+    TABLE_FOREACH(lower, by_priority, overlap_priority_key(guard_priority(upper)))
+        if (overlap_ties(lower, upper) && overlap_is_below(lower, upper))
+            return true;
+    return guard_priority(upper) == CATCH_ALL_PRIORITY;
+}
+
+/* Marks the containers with a guard that ties with any container's router. Traefik's Docker
+ * provider may have that router in its original form, even if the catalogue changes or omits it. */
+static void overlap_mark_ties(const struct routing *routing)
+{
+    struct {
+        struct guard_router *routers;
+        size_t count;
+    } *plans = mem_alloc((routing->count + 1) * sizeof *plans);
+    struct table by_priority = {0};
+
+    for (size_t i = 0; i < routing->count; i++) {
+        if (stack_definer(routing->all[i]) == routing->all[i])
+            plans[i].count = guard_plan(routing->all[i]->labels, &plans[i].routers);
+        for (size_t k = 0; k < plans[i].count; k++)
+            table_add(&by_priority, overlap_priority_key(plans[i].routers[k].priority),
+                      &plans[i].routers[k]);
+    }
+    /* Only a container with several routers defines missing middlewares (dependency.h). */
+    for (size_t i = 0; i < routing->count; i++)
+        for (size_t k = 0; plans[i].count > 1 && k < plans[i].count; k++)
+            routing->all[i]->labels->has_guard_gap |=
+                plans[i].routers[k].has_guard &&
+                overlap_has_tie(&by_priority, &plans[i].routers[k]);
+    for (size_t i = 0; i < routing->count; i++)
+        mem_free(plans[i].routers);
+    mem_free(plans);
+    table_free(&by_priority);
+}
+
 void overlap_check(struct routing *routing)
 {
     for (size_t i = 0; i < routing->count; i++) {
@@ -335,6 +378,7 @@ void overlap_check(struct routing *routing)
             overlap_mark_updates(routing, container);
     }
     overlap_compare_all(routing);
+    overlap_mark_ties(routing);
     for (size_t i = 0; i < routing->count; i++)
         if (stack_definer(routing->all[i])->is_unguarded)
             routing->all[i]->definer = NULL;

@@ -183,3 +183,16 @@ def test_missing_middleware_is_defined_only_while_a_router_may_pass_its_guard(gu
     ]:  # fmt: skip
         compose(guided, "p-web", 3, labels)
         assert (key in labels_of(guided, "p-login")["p-login"]) == is_defined, labels
+
+
+def test_missing_middleware_is_defined_if_another_project_ties_with_its_guard(guided: Node) -> None:
+    key = "traefik.http.middlewares.auth.ipallowlist.sourcerange"
+    for own, other, rule, is_defined in [
+        ("10", "9", "Host(`a`)", True), ("10", "8", "Host(`a`)", False),
+        ("10", "9", "Host(`c`)", False), ("2", "9", "Host(`c`)", True),
+    ]:  # fmt: skip
+        compose(guided, "p-web", 1, routers(
+            admin={"rule": ADMIN, "priority": own, "middlewares": "auth"},
+            side={"rule": "Host(`b`)"}))  # fmt: skip
+        compose(guided, "q-web", 2, routers(other={"rule": rule, "priority": other}))
+        assert (key in labels_of(guided, "p-web")["p-web"]) == is_defined, (own, other, rule)
