@@ -210,9 +210,7 @@ export class Calls {
         if (isJoining && !call.isEstablished) call.negotiation.abandon();
       });
     }
-    if (call.acceptsChannel)
-      request.channel ??= /** @type {Channel} */ (
-        call.negotiation.connection.createDataChannel(options.label, options.channel));
+    if (call.acceptsChannel) request.channel ??= call.open(options.label, options.channel);
     if (request.channel?.readyState === 'open') request.settle(request.channel);
   }
 
@@ -319,7 +317,7 @@ export class Calls {
     for (const { negotiation } of this.#all) negotiation.repeat();
   }
 
-  /** Ends all calls at once, because the page is being left. */
+  /** Ends all calls at once, because the page enters the back/forward cache. */
   abort() {
     for (const { negotiation, isEstablished } of this.#all)
       negotiation.end(new AuroraError('aborted', `${negotiation.peerId}: closed`),

@@ -2,11 +2,12 @@
 /* negotiation.js - the state machine that sets up one RTCPeerConnection, and keeps it working */
 import { AuroraError, isNodeFault } from './error.js';
 import { END_CLOSED, END_NEGOTIATION_FAILED, END_NO_PATH, END_UNKNOWN_SESSION, resolveExtensionIds,
-         summarize, winsCollision } from './signals.js';
+         summarize, winsCollision, withRole } from './signals.js';
 import { NamedTimers } from './timers.js';
 
 /* How long a description waits for candidates, which would otherwise need a message each. */
 const GATHERING_MS = 150;
+const RELAY_GATHERING_MS = 250;
 /* How long after the answer the caller waits for a path, before it tries more relays. */
 const PATH_MS = { none: 1250, one: 2000 };
 /* The first delays before messages are repeated, after a delivery and after a failure. */
@@ -21,6 +22,8 @@ const IGNORED_DELIVERIES = 3;
 /* How long an interrupted connection may search for a path: in total, and for each ICE restart. */
 const RECOVERY_MS = 30000;
 const RESTART_MS = 6000;
+/* How far Firefox's new candidates are ahead of its connectivity checks. */
+const HEAD_START_MS = 600;
 
 /**
  * @typedef {import('./signals.js').Description} Description
@@ -81,6 +84,7 @@ export class Negotiation {
   /** Operations on the connection, which run one at a time. @type {Promise<void>} */
   #tasks = new Promise((resolve) => { this.#resume = () => resolve(undefined); });
   #completedRounds = 0;
+  #remoteRole = ''; /* in DTLS, as the first round has decided */
   #needsOffer = false;
   #needsRestart = false;
   /** Our unanswered offer. @type {Signal | null} */
@@ -181,7 +185,8 @@ export class Negotiation {
     if (this.#completedRounds === 0 && this.connection.iceGatheringState !== 'complete')
       await new Promise((resolve) => {
         this.#finishGathering = () => resolve(null);
-        this.#timers.set('gathering', GATHERING_MS, this.#finishGathering);
+        const ms = this.relays === 'none' ? GATHERING_MS : RELAY_GATHERING_MS;
+        this.#timers.set('gathering', ms, this.#finishGathering);
       });
     this.#timers.clear('gathering');
     this.#finishGathering = null;
@@ -233,13 +238,14 @@ export class Negotiation {
   async #onOffer(offer) {
     const restarts = this.#beginRound(offer);
     if (restarts) await this.#addRelays();
-    await this.connection.setRemoteDescription(offer);
+    await this.#applyRemote(offer, restarts);
     this.#needsOffer = false; /* the connection reports again what this round does not cover */
     await this.#describe((description) => {
       this.#answer = { session: this.session, description, round: this.#completedRounds + 1 };
       this.#completeRound(restarts);
       this.#transmit([this.#answer]);
     });
+    if (restarts) await this.#giveHeadStart();
   }
 
   /** @param {Signal} offer @param {Description} answer */
@@ -247,12 +253,10 @@ export class Negotiation {
     const restarts = this.#beginRound(answer);
     if (offer.round !== 1) await this.connection.setLocalDescription(offer.description);
     this.#needsOffer = false;
-    await this.connection.setRemoteDescription(answer);
-    if (offer.relays)
-      this.#timers.set('path', PATH_MS[offer.relays], () => {
-        if (!this.#hasPath) this.#endWithoutPath();
-      });
+    await this.#applyRemote(answer, restarts);
+    if (offer.relays) this.#awaitPath(PATH_MS[offer.relays]);
     this.#completeRound(restarts);
+    if (restarts) await this.#giveHeadStart();
   }
 
   /** @param {Description} received @returns {boolean} whether the round restarts ICE */
@@ -268,8 +272,23 @@ export class Negotiation {
     return restarts;
   }
 
+  /** @param {Description} received @param {boolean} restarts */
+  #applyRemote(received, restarts) {
+    const description = restarts ? withRole(received, this.#remoteRole) : received;
+    return this.connection.setRemoteDescription(description);
+  }
+
+  /** Delays the other side's new candidates, and so our checks. If a check overtakes its candidate,
+   * Chromium prefers a path to our old port, and Firefox drops the data on that path. */
+  async #giveHeadStart() {
+    if (summarize(this.connection.localDescription).isFirefox)
+      await new Promise((resolve) => this.#timers.set('pause', HEAD_START_MS, () => resolve(null)));
+  }
+
   /** @param {boolean} hasRestarted */
   #completeRound(hasRestarted) {
+    const { role } = summarize(this.#answer?.description ?? this.remoteDescription);
+    this.#remoteRole ||= (role === 'active') === this.isCaller ? 'active' : 'passive';
     this.#completedRounds++;
     this.#deliveryCount = this.#failureCount = 0;
     if (hasRestarted) this.#scheduleRestart();
@@ -347,6 +366,15 @@ export class Negotiation {
 
   get #hasPath() {
     return ['connected', 'completed'].includes(this.connection?.iceConnectionState);
+  }
+
+  /** More relays would not help while the node refuses our candidates. @param {number} ms */
+  #awaitPath(ms, wasRefused = false) {
+    this.#timers.set('path', ms, () => {
+      const isRefused = this.#candidates.some((signal) => this.#unsent.has(signal));
+      if (isRefused || wasRefused) this.#awaitPath(ms, isRefused);
+      else if (!this.#hasPath) this.#endWithoutPath();
+    });
   }
 
   /** True if the path has failed, and the other side does not help to find another. */

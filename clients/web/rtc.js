@@ -6,8 +6,9 @@ import { END_CLOSED, END_UNKNOWN_SESSION } from './signals.js';
 import { NamedTimers } from './timers.js';
 
 /* A call outlives its last channel by this time, because a browser opens a channel before the other
- * side knows of it. */
+ * side knows of it. With media, it must end soon, because applications wait for the tracks' end. */
 const IDLE_MS = 3000;
+const MEDIA_IDLE_MS = 400;
 /* close() gives up after this long without progress, which allows for several retransmissions. */
 const STALLED_MS = 10000;
 const PROGRESS_CHECK_MS = 500;
@@ -23,6 +24,9 @@ export class Call {
   isEstablished = false;
   /** @type {Set<Channel>} */
   #channels = new Set();
+  /** The channels that keep the call. Those that the application creates on the connection do not,
+   * since it hangs up by closing the one from connect(). @type {Set<RTCDataChannel>} */
+  #holders = new Set();
   #isAttached = false;
   #isClosing = false;
   #listeners;
@@ -61,7 +65,24 @@ export class Call {
       close.call(connection);
       this.negotiation.end(null, END_CLOSED);
     };
-    connection.ondatachannel = ({ channel }) => this.#track(channel, this.#listeners.onChannel);
+    connection.ondatachannel = ({ channel }) => {
+      this.#holdFor(channel);
+      this.#track(channel, this.#listeners.onChannel);
+    };
+  }
+
+  /** @param {string} label @param {RTCDataChannelInit} options @returns {Channel} not open yet */
+  open(label, options) {
+    const channel = this.negotiation.connection.createDataChannel(label, options);
+    this.#holdFor(channel);
+    return /** @type {Channel} */ (channel);
+  }
+
+  /** Makes the call last as long as this channel. @param {RTCDataChannel} channel */
+  #holdFor(channel) {
+    channel.binaryType = 'arraybuffer';
+    this.#holders.add(channel);
+    this.#timers.clear('idle');
   }
 
   /** @param {RTCDataChannel} plain @param {(channel: Channel) => void} [onOpen] */
@@ -74,9 +95,7 @@ export class Call {
       this.#listeners.onChange(this);
       onOpen?.(channel);
     };
-    channel.binaryType = 'arraybuffer';
     this.#channels.add(channel);
-    this.#timers.clear('idle');
     channel.addEventListener('error', () => {
       if (this.#channels.has(channel)) channel.closeReason = droppedError(peerId);
     });
@@ -99,32 +118,35 @@ export class Call {
   /** @param {Channel} channel */
   #onChannelClose(channel) {
     if (!this.#channels.delete(channel)) return;
-    const { negotiation } = this;
-    /* Firefox closes the channels of a failed connection, without an `error` event. */
-    if (negotiation.connection.connectionState === 'failed')
-      channel.closeReason = negotiation.noPathError();
+    this.#holders.delete(channel);
+    const { negotiation } = this, { connectionState, sctp } = negotiation.connection;
+    /* Firefox closes the channels of a broken connection without an `error` event. */
+    if (connectionState === 'failed') channel.closeReason = negotiation.noPathError();
+    else if (sctp?.state === 'closed') channel.closeReason = droppedError(negotiation.peerId);
     const { closeReason } = channel;
     const end = () => negotiation.end(closeReason, closeReason ? END_UNKNOWN_SESSION : END_CLOSED);
-    if (this.#channels.size === 0) {
-      if (this.#isClosing || closeReason) end();
+    if ((this.#isClosing ? this.#channels : this.#holders).size === 0) {
+      if (this.#isClosing || closeReason || this.#channels.size > 0) end();
       else this.#stopMedia();
-      this.#timers.set('idle', IDLE_MS, end);
+      this.#timers.set('idle', this.#transceivers.length > 0 ? MEDIA_IDLE_MS : IDLE_MS, end);
     }
     this.#listeners.onChange(this);
   }
 
   get isIdle() {
-    return this.isEstablished && this.#channels.size === 0;
+    return this.isEstablished && this.#holders.size === 0;
   }
 
   /** False if a new channel might not work, because the call is not ready or is about to end. */
   get acceptsChannel() {
     const { state, isCaller, peerSendsRounds } = this.negotiation;
     if (!this.isEstablished) return isCaller && this.#isAttached;
-    /* An older client ends the call with its last channel, and media does not resume. */
-    const lingers = peerSendsRounds && this.#transceivers.length === 0;
+    /* An older client ends the call with its last channel. An application that has added to the
+     * connection expects a new one after it has hung up. */
+    const lingers = peerSendsRounds && this.#transceivers.length === 0
+      && this.#channels.size === this.#holders.size;
     return state === 'connected'
-      && [...this.#channels].some(({ readyState }) => lingers || !readyState.startsWith('clos'));
+      && [...this.#holders].some(({ readyState }) => lingers || !readyState.startsWith('clos'));
   }
 
   /** Ends the call once sent data has arrived, which a channel's `close` event confirms. */

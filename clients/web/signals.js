@@ -42,8 +42,17 @@ export function summarize(description) {
     connectionId, version,
     fingerprint: /^a=fingerprint:(.*)/m.exec(sdp)?.[1].toLowerCase(),
     ufrag: /^a=ice-ufrag:(\S+)/m.exec(sdp)?.[1],
+    role: /^a=setup:(\S+)/m.exec(sdp)?.[1],
+    isFirefox: /^o=mozilla/m.test(sdp),
     sectionCount: sdp.match(/^m=/gm)?.length ?? 0,
   };
+}
+
+/** When it answers an ICE restart, Firefox picks a new DTLS role if it may, and Chromium rejects
+ * that. So this states the role that the description's author already has.
+ * @param {Description} description @param {string} role @returns {Description} */
+export function withRole({ type, sdp }, role) {
+  return { type, sdp: sdp.replace(/^a=setup:\S+/gm, `a=setup:${role}`) };
 }
 
 /** Chromium keeps the RTP header extension IDs of a dropped offer, even if the other side has since

@@ -71,6 +71,15 @@ testPair('any one working relay suffices', async ({ world, connect, caller }) =>
   assert(error.code === 'no-path' && ms < 30000);
 });
 
+testPair('refused candidates are no reason for relays', async ({ world, connect, caller }) => {
+  world.gatheringMs = 1000;
+  world.random = () => 0.5;
+  world.faultOf = (signal, from) => signal?.candidate && from === caller.id
+    && world.clock.now < 5000 && errorWith('unavailable', 429);
+  assert((await connect()).ms > 5000);
+  assert.deepEqual(relaysOf(caller), []);
+});
+
 testPair('a short timeout gets relays at once', async ({ world, connect }) => {
   world.needsRelay = true;
   assert((await connect({ timeout: 1000 })).channel);
@@ -174,8 +183,9 @@ testPair('an offer waits for the lost answer before it', async ({ world, ...pair
   await pair.advance(200);
   world.faultOf = () => undefined;
   pair.callee.connections[0].addTransceiver('audio');
-  await pair.advance(500);
-  for (const connection of [channel.connection, ...pair.callee.connections])
+  await pair.advance(10000);
+  assert.equal(channel.readyState, 'open');
+  for (const connection of world.connections)
     assert(connection.getTransceivers()[0].currentDirection);
 });
 
@@ -302,17 +312,27 @@ testPair('close() waits for as long as data makes progress', async ({ caller, ..
   assert.deepEqual([receivedCount, caller.page.timers.size, caller.connections], [600, 0, []]);
 });
 
-testPair("the application's own channel keeps the call and its media", async (pair) => {
+testPair('hanging up stops the media at once', async (pair) => {
   const { channel } = await pair.connect(), sender = { track: 'camera' };
   sender.replaceTrack = async (track) => { sender.track = track; };
   channel.connection.getTransceivers = () => [{ sender }];
-  const own = channel.connection.createDataChannel('game');
   channel.close();
-  await pair.advance(10000);
-  assert.deepEqual([own.readyState, sender.track], ['open', 'camera']);
-  own.close();
   await pair.advance(300);
   assert.equal(sender.track, null);
+});
+
+testPair("the application's own channel does not keep the call, but is drained", async (pair) => {
+  const { channel: first } = await pair.connect();
+  const ended = first.connection.createDataChannel('game');
+  first.close();
+  const { connection } = (await pair.connect()).channel;
+  assert(ended.readyState === 'closed' && connection !== first.connection);
+  const own = connection.createDataChannel('game');
+  await pair.advance(300);
+  for (let i = 0; i < 200; i++) own.send('move');
+  pair.caller.page.calls.close();
+  await pair.advance(30000);
+  assert.equal(pair.callee.page.channels.at(-1).received.length, 200);
 });
 
 /* --- connect() ------------------------------------------------------------------------------- */
