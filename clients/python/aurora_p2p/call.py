@@ -161,6 +161,14 @@ class Call:
 
     async def _apply(self, kind: str, sdp: str) -> None:
         self._remote_sdp = sdp
+        # mDNS candidates are added separately. On a host without IPv4, aiortc cannot resolve them,
+        # and would reject the whole description.
+        for section in sdp.split("\nm="):
+            mid = "".join(re.findall(r"(?m)^a=mid:(\S+)", section))
+            for text in re.findall(r"(?m)^a=(candidate:.*\.local [^\r\n]*)", section):
+                self._receive_candidate({"candidate": text, "sdpMid": mid})
+        if ".local " in sdp:
+            sdp = re.sub(r"(?m)^a=(candidate:.*\.local |end-of-candidates).*\n", "", sdp)
         await self._connection.setRemoteDescription(aiortc.RTCSessionDescription(sdp, kind))
 
     async def _complete_first_round(self, sdp: str, number: int | None) -> None:
