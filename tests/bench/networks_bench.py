@@ -12,7 +12,7 @@ import time
 from pathlib import Path
 from typing import Any, Iterator, Optional
 
-from internet import NETWORKS, Router
+from internet import NETWORKS
 from loads import require
 from measure import Missing, progress
 from network_lab import Site
@@ -58,13 +58,9 @@ def moves(site: Site) -> Rows:
     for browser, other in (BROWSERS, BROWSERS[::-1]):
         for network in ("symmetric NAT", "only port 443"):
             site.close_peers()
-            away = Router(site.internet, network)
             channel = site.direct_call(f"{browser} to {network}", other)
-            started = time.monotonic()
-            site.devices[channel.peer.runtime].move_to(away)
-            channel.ping()
             yield row(f"{browser.title()} moves to {network}: time until data flows (s)",
-                      time.monotonic() - started, demand="value <= 10")  # fmt: skip
+                      site.move(channel, network), demand="value <= 10")  # fmt: skip
 
 
 def networks(folder: Path, _seconds: Optional[float]) -> Rows:

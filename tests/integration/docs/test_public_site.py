@@ -202,7 +202,7 @@ def test_coturn_never_stays_without_its_firewall_rules(deployment, action):
     host = deployment.hosts[2]
     host.sh(f"systemctl start nftables; nft delete table inet aurora_relay; systemctl {action}")
     wait_until(lambda: "aurora_relay" in host.sh("nft list tables"), TIMEOUT_S, "they are loaded")
-    wait_until(lambda: host.sh("systemctl is-active coturn || true") == "active", TIMEOUT_S,
+    wait_until(lambda: host.sh("systemctl is-active coturn || true") == "active\n", TIMEOUT_S,
                "coturn runs")  # fmt: skip
 
 

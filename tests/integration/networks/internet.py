@@ -11,6 +11,7 @@ import contextlib
 import itertools
 import os
 import subprocess
+import time
 from pathlib import Path
 from typing import Any, ContextManager, NamedTuple
 
@@ -20,6 +21,7 @@ from rtc_peers import TIMEOUT_S
 from wide_network import NAMESPACE, WideNetwork, entered
 
 ONE_WAY_S = 0.015
+QUIET_S = 0.5  # longer than SCTP delays an acknowledgement
 NAT64_PREFIX = "2001:db8:64::"
 RESOLVER_IPV4, RESOLVER_IPV6 = "192.168.0.53", "2001:db8:ffff::53"  # on each router
 SYSCTLS = {"ipv4/ip_forward": 1, "ipv6/conf/all/forwarding": 1, "ipv6/conf/default/accept_dad": 0,
@@ -169,6 +171,16 @@ class Device(Machine):
         subnets += [(router.ipv6_prefix, 64)] * router.kind.has_ipv6
         self.interface = self.plug_into(router, *(f"{prefix}2/{bits}" for prefix, bits in subnets))
         self.ip(*(f"route add default via {prefix}1" for prefix, _ in subnets))
+
+    def wait_quiet(self) -> None:
+        """Waits for a pause in the device's UDP traffic."""
+        first_seen: dict[str, float] = {}
+
+        def is_quiet() -> bool:
+            counters = self.run("grep", "^Udp:", "/proc/net/snmp")
+            return time.monotonic() - first_seen.setdefault(counters, time.monotonic()) > QUIET_S
+
+        wait_until(is_quiet, TIMEOUT_S, "the device is quiet")
 
     def move_to(self, router: Router) -> None:
         self.ip(f"link del {self.interface}")

@@ -9,6 +9,7 @@ import itertools
 import json
 import os
 import subprocess
+import time
 from pathlib import Path
 from typing import Any, Callable, Iterator
 
@@ -183,6 +184,17 @@ class Site:
                 return channel
             self.close_peers()
         raise AssertionError("every direct call has allocated a relay")
+
+    def move(self, channel: Channel, network: str) -> float:
+        """Moves the channel's device, and returns the seconds until data flows again. Firefox fails
+        a connection that sends from a lost address, so only the other side sends meanwhile."""
+        (other,) = (peer for peer in self.peers if peer.id == channel.state()["peer_id"])
+        device, router = self.devices[channel.peer.runtime], Router(self.internet, network)
+        device.wait_quiet()
+        started = time.monotonic()
+        device.move_to(router)
+        other.accept().ping()
+        return time.monotonic() - started
 
 
 def stop(process: subprocess.Popen[bytes]) -> None:

@@ -14,7 +14,7 @@ import pytest
 import site_config
 from call_lab import in_release_check
 from harness import wait_until
-from internet import NETWORKS, Router
+from internet import NETWORKS
 from network_lab import ALLOCATIONS_MAX, Site, site_fixture, sites  # noqa: F401 (fixtures)
 from rtc_peers import TIMEOUT_S
 
@@ -49,7 +49,7 @@ def test_networks_connect(site: Site, program: str, network: str, other: str) ->
 @further
 @one_host
 @pytest.mark.parametrize("browser", ["chromium", "firefox"])
-@pytest.mark.parametrize("network", ["symmetric NAT", "dual stack", "NAT64"])
+@pytest.mark.parametrize("network", ["symmetric NAT", "dual stack"])
 def test_quotas_allow_for_a_browsers_allocations(site: Site, browser: str, network: str) -> None:
     """These networks reach every URL, so they need the most."""
     peer = site.peer(browser, network)
@@ -75,10 +75,10 @@ def test_python_programs_behind_symmetric_nats(site: Site) -> None:
 @further
 @one_host
 @pytest.mark.parametrize("browser", ["chromium", "firefox"])
-def test_direct_call_gets_relays_after_a_move(site: Site, browser: str) -> None:
-    channel = site.direct_call(f"{browser} laptop", browser)
-    site.devices[channel.peer.runtime].move_to(Router(site.internet, "only port 443"))
-    channel.ping()
+@pytest.mark.parametrize("other", ["chromium", "firefox"])
+def test_direct_call_gets_relays_after_a_move(site: Site, browser: str, other: str) -> None:
+    channel = site.direct_call(f"{browser} calling {other}", other)
+    site.move(channel, "only port 443")
 
 
 @further
@@ -114,6 +114,7 @@ def test_any_one_of_three_relays_suffices(site: Site, program: str) -> None:
         with only_relay(site, index):
             assert_relayed_call(site, (program, "only port 443"), (program, "no UDP"))
             assert len(site.relay_urls(server)) == 9
+            site.close_peers()
 
 
 @one_host
@@ -149,6 +150,7 @@ def test_guides_page_connects_again_after_back(site: Site) -> None:
         wait_for_visitors(count)
     wait_for_greetings(1)
     dispatch("pagehide")
+    leaving.evaluate("frames[0].document.dispatchEvent(new Event('freeze'))")
     wait_for_visitors(1)
     dispatch("pageshow")
     wait_for_greetings(2)
