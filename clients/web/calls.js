@@ -159,6 +159,11 @@ export class Calls {
 
   /* --- Outgoing calls ------------------------------------------------------------------------ */
 
+  /** Returns true if a new channel to this peer needs no signalling. @param {string} peerId */
+  isConnectedTo(peerId) {
+    return this.#callsWith(peerId).some((call) => call.isEstablished && call.acceptsChannel);
+  }
+
   /** @param {string} peerId @param {ConnectOptions} options @returns {Promise<Channel>} */
   connect(peerId, options) {
     const { timeout, signal } = options;

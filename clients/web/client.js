@@ -195,6 +195,8 @@ export class DiscoveryClient extends Working {
   async connect(peerId, given = {}) {
     if (!hasWebRtc()) throw new AuroraError('no-webrtc', 'RTCPeerConnection is not available');
     const options = parseConnectOptions(given);
+    if (this.isHeartbeating && this.#calls.isConnectedTo(peerId))
+      return this.#calls.connect(peerId, options);
     let forgetSignal = () => {};
     const cancelled = new Promise((resolve) => {
       forgetSignal = onAbort(options.signal, () => resolve(null));

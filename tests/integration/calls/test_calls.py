@@ -94,6 +94,37 @@ def test_sides_add_different_tracks_at_once(
     exchange_media(lab.peers_on(smaller, larger), [kinds[0]], [kinds[1]])
 
 
+@pytest.mark.parametrize("first, second", both_orders(["chromium"], ["firefox"]))
+def test_each_side_restarts_ice(lab: Lab, first: str, second: str) -> None:  # noqa: F811
+    caller, callee = lab.peers_on(first, second)
+    outgoing, incoming = caller.connect(callee.id), callee.accept()
+
+    def nominated_ports(channel: Channel) -> set[int]:
+        rows = {row["id"]: row for row in channel.call("stats")}
+        return {rows.get(row["localCandidateId"], {}).get("port") for row in rows.values()
+                if row.get("nominated")} - {None}  # fmt: skip
+
+    in_firefox = outgoing if first == "firefox" else incoming
+    for peer in callee, caller:
+        outgoing.ping()
+        before = nominated_ports(in_firefox)
+        peer.runtime.evaluate(f"peers['{peer.id}'].channels[0].connection.restartIce()")
+        in_firefox.wait_for(lambda _: nominated_ports(in_firefox) - before, "a new path is used")
+    outgoing.ping()
+
+
+def test_further_channel_needs_no_node(lab: Lab) -> None:  # noqa: F811
+    caller, callee = lab.peers_on("chromium", "chromium")
+    first = caller.connect(callee.id)
+    lab.node.freeze()
+    try:
+        is_cut_off = f"return !peers['{caller.id}'].client.socket"
+        first.wait_for(lambda _: caller.runtime.evaluate(is_cut_off), "the WebSocket closes")
+        caller.connect(callee.id).ping()
+    finally:
+        lab.node.thaw()
+
+
 # Each kind is once on each side.
 RING = [("chromium", "python"), ("python", "firefox"), ("firefox", "chromium")]
 
