@@ -2,6 +2,8 @@
 /* rtc_driver.mjs - runs the commands of rtc_peers.py in a page; rtc_driver.py has the same ones */
 
 const RETRY_MS = 50;
+const CLIENT_URL = '/clients/web/aurora.js';
+/** @type {any} */
 const AsyncFunction = (async () => {}).constructor;
 
 /** By peer ID: its `client`, its `channels`, and what the application has `seen` of each. */
@@ -22,8 +24,8 @@ function record(direction, text) {
   log(`${direction} ${brief}`);
 }
 globalThis.WebSocket = class extends WebSocket {
-  constructor(...args) {
-    super(...args);
+  constructor(url) {
+    super(url);
     this.addEventListener('message', ({ data }) => record('received', data));
   }
 
@@ -34,7 +36,7 @@ globalThis.WebSocket = class extends WebSocket {
 };
 
 /** Records a channel's events, and returns its index.
- * @param {any} peer @param {string} otherId @param {RTCDataChannel} channel */
+ * @param {any} peer @param {string} otherId @param {any} channel */
 function observe(peer, otherId, channel) {
   const { connection } = channel;
   const seen = { peer_id: otherId, label: channel.label, texts: [], bytes: 0, tracks: [],
@@ -59,7 +61,7 @@ function observe(peer, otherId, channel) {
 
 const commands = {
   async create(peerId, endpoints, apiKey) {
-    const { DiscoveryClient } = await import('/clients/web/aurora.js');
+    const { DiscoveryClient } = await import(CLIENT_URL);
     const client = await DiscoveryClient.create(
       { peerId, endpoints, address: 'browser', apiKey: apiKey ?? undefined });
     const peer = peers[peerId] = { client, channels: [], seen: [], incoming: [] };
