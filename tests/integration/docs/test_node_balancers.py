@@ -122,7 +122,7 @@ def test_dead_host_fails_no_request_and_moves_only_its_own_visitors(
     assert_only_its_visitors_have_moved()
 
 
-def test_one_address_gets_only_1200_connections(stack: contextlib.ExitStack, tmp_path: Path) -> None:
+def test_one_address_gets_1200_connections(stack: contextlib.ExitStack, tmp_path: Path) -> None:
     start_backends(stack)
     start_haproxy(stack, tmp_path, PUBLIC_SITE)
     for _ in range(1200):
