@@ -122,15 +122,17 @@ static void healthy_classes_collect(const struct api *api, const char *scheme,
             healthy->classes[healthy->count++] = server_class(walk.peer, url);
 }
 
-/* A server in maintenance is always omitted. An unhealthy one is omitted only if a healthy one can
- * replace it, because a broken check must not take away a visitor's last relay. */
+/* A server in maintenance is always omitted. One that is unhealthy, or whose node has died, is
+ * omitted only if a healthy one can replace it, so that a visitor never loses its last relay. */
 static bool server_is_omitted(const struct api *api, const struct walk *walk, const char *url,
                               struct healthy_classes *healthy)
 {
     enum choice_grade grade = choice_grade_of(&api->view, walk->peer);
 
-    if (grade != CHOICE_FAILING)
-        return grade == CHOICE_NEVER;
+    if (grade == CHOICE_NEVER)
+        return true;
+    if (grade != CHOICE_FAILING && !view_peer_is_unattended(&api->view, walk->peer))
+        return false;
     if (!healthy->is_collected)
         healthy_classes_collect(api, walk->scheme, healthy);
     uint32_t wanted = server_class(walk->peer, url);

@@ -63,3 +63,15 @@ def test_last_servers_are_omitted_in_maintenance(start):
         maintain(node, peer["peer_id"])
     assert urls(node) == set()
     assert "maintenance" in node.get("/v1/ice").json()["no_turn_because"]
+
+
+def test_relay_of_a_dead_node_is_omitted_while_an_equivalent_one_remains(cluster, tmp_path):
+    cluster.options = ["--turn-secret-file", secret_file(tmp_path / "turn", "north")]
+    survivor, _, victim = cluster.start(3)
+    for number, (node, port) in enumerate([(survivor, 3479), (victim, 3479), (victim, 443)], 1):
+        node.register(f"turn-{number}", archetypes=["turn"], address=f"192.0.2.{number}",
+                      port=port, ttl_seconds=600)  # fmt: skip
+    wait_until(lambda: len(urls(survivor)) == 3, 30, "all relays are listed")
+    victim.kill()
+    wait_until(lambda: urls(survivor) == {"turn:192.0.2.1:3479", "turn:192.0.2.3:443"}, 30,
+               "only the replaceable relay is omitted")  # fmt: skip
