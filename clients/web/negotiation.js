@@ -57,9 +57,12 @@ export const droppedError = (peerId) =>
  * 1. The sides complete one round of offer and answer at a time. An offer is repeated until it is
  *    answered, and a repeated offer gets the same answer. Candidates are repeated until there is a
  *    path. All repetition stops after DELIVERIES_MAX.
- * 2. Of two crossing offers, the larger ID's wins. An offer after the first is applied only with
- *    its answer, so dropping it needs no rollback, after which Chromium rejects Firefox's offers.
- * 3. A connection that loses its path restarts ICE with all relays, for up to RECOVERY_MS.
+ * 2. Of two crossing offers, the caller's wins, or with an older client the larger ID's. An offer
+ *    after the first is applied only with its answer, so dropping it needs no rollback, after which
+ *    Chromium rejects Firefox's offers.
+ * 3. A connection that loses its path restarts ICE with all relays, for up to RECOVERY_MS. The
+ *    caller responds to the other side's restart with its own, because Firefox gives the offerer
+ *    control of ICE, whereas Chromium leaves it with the caller.
  * 4. A message that cannot be sent never ends a connection that has a path.
  * 5. A connection never outlives its other half, which its fingerprint identifies.
  */
@@ -210,6 +213,7 @@ export class Negotiation {
     const isOffer = description.type === 'offer', next = this.#completedRounds + 1;
     const round = sentRound ?? this.#inferRound(description);
     if (next === 1) this.peerSendsRounds = sentRound !== undefined;
+    const hasPriority = this.peerSendsRounds ? this.isCaller : this.winsCollision;
     if (round < next) {
       if (isOffer && sentRound === next - 1 && this.#answer)
         this.#transmit([this.#answer, ...this.#candidates]);
@@ -217,7 +221,8 @@ export class Negotiation {
       if (received.fingerprint) this.abandon(END_UNKNOWN_SESSION);
     } else if (!isOffer) {
       if (round === next && this.#offer) await this.#onAnswer(this.#offer, description);
-    } else if (round > next || (this.#offer && (this.winsCollision || next === 1))) this.repeat();
+    } else if (round > next || (this.#offer && (hasPriority || next === 1))) this.repeat();
+    else if (this.isCaller && this.peerSendsRounds && received.ufrag !== last.ufrag) this.restart();
     else await this.#onOffer(description);
   }
 

@@ -165,6 +165,14 @@ testPair('both sides restart with the last relays if no node responds', async (p
   for (const host of [pair.caller, pair.callee]) assert.equal(relaysOf(host).length, RELAYS.length);
 });
 
+testPair("the called side's ICE restart becomes the caller's", async ({ world, ...pair }) => {
+  await pair.connect();
+  pair.callee.connections[0].restartIce();
+  await pair.advance(60000);
+  const answers = world.sent.filter(({ signal }) => signal.description?.type === 'answer');
+  assert.deepEqual(answers.map(({ from }) => from), [pair.callee.id, pair.callee.id]);
+});
+
 testPair('a new connection to a node repeats an offer at once', async ({ world, ...pair }) => {
   const { channel } = await pair.connect();
   world.faultOf = () => 'lost';
