@@ -18,7 +18,8 @@ void pages_init(struct api *api)
 {
     struct pages *pages = api->pages = mem_alloc(sizeof *pages);
 
-    assert(page_files_count <= PAGES_MAX);
+    pages->bodies = mem_alloc(page_files_count * sizeof pages->bodies[0]);
+    pages->packed = mem_alloc(page_files_count * sizeof pages->packed[0]);
     for (size_t i = 0; i < page_files_count; i++) {
         pages->bodies[i] = page_body(page_files[i].data, page_files[i].end);
         pages->packed[i] = page_body(page_files[i].packed, page_files[i].packed_end);
@@ -27,6 +28,8 @@ void pages_init(struct api *api)
 
 void pages_free(struct api *api)
 {
+    mem_free(api->pages->bodies);
+    mem_free(api->pages->packed);
     mem_free(api->pages);
 }
 

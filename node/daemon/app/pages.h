@@ -11,7 +11,6 @@
 
 #include "base/span.h"
 #include "node/daemon/app/installer.h"
-#include "node/registry/api/limits.h"
 #include "node/system/shared_text.h"
 
 struct api;
@@ -49,7 +48,7 @@ extern const size_t page_files_count;
 
 /* Response bodies, created once and shared by all requests. */
 struct pages {
-    struct shared_text bodies[PAGES_MAX], packed[PAGES_MAX];
+    struct shared_text *bodies, *packed; /* one for each of page_files */
     struct installer installer;
 };
 

@@ -31,8 +31,7 @@
 /* Responses are only cached for queries that are repeated within this time. */
 #define ANSWER_CACHE_SEEN_MS (2 * ANSWER_CACHE_MS)
 
-#define PAGES_MAX        64 /* maximum number of files built into the program */
-#define API_PREFIXES_MAX 8  /* maximum number of --http-prefix options */
+#define API_PREFIXES_MAX 8 /* maximum number of --http-prefix options */
 
 /* --- Visitors, who have a public token (visitor.h) --- */
 

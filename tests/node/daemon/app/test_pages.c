@@ -75,7 +75,6 @@ Test(pages, what_a_browser_has_is_not_sent_again)
 Test(pages, files_are_whole_and_named_for_what_they_are)
 {
     cr_assert_gt(page_files_count, 1);
-    cr_assert_leq(page_files_count, PAGES_MAX);
     for (size_t i = 0; i < page_files_count; i++) {
         const struct page_file *file = &page_files[i];
 
