@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* cluster.js - polls the node for the state of the cluster, and other nodes for their own status */
-import { accessToken } from '../pages/access.js';
+import { accessToken, isVisitorError } from '../pages/access.js';
 import { Differences } from './differences.js';
 import { heard, mayAsk } from '../pages/members.js';
 import { Warnings } from './warnings.js';
@@ -169,6 +169,7 @@ export class Cluster {
     clearTimeout(overdue);
     this.#onChange();
     clearTimeout(this.#timer);
+    if (this.isAside && isVisitorError(this.failure?.error)) return; /* until the view changes */
     const spentMs = Math.max(0, Date.now() - began); /* the computer's clock may be set back */
     if (!document.hidden) this.#timer = setTimeout(() => this.look(), this.#pauseMs() - spentMs);
   }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* overview.js - the view "Overview": problems, charts and recent events */
+import { isVisitorError } from '../pages/access.js';
 import { make } from '../pages/dom.js';
 import { drawFigure } from './figure.js';
 import { toldLately } from './happened.js';
@@ -42,16 +43,17 @@ function warningsOf({ warnings, members, problemList: { problems } }) {
     ? [warningsCard(warnings, alive, WARNINGS_MAX, problems)] : [];
 }
 
-function newHere() {
+function newHere(href = '#try') {
   return make('section', { class: 'aside' }, make('h2', {}, 'New here?'),
               make('p', { class: 'muted' },
                    'Services, agents and browsers register with any node, and can be discovered ',
-                   'through every node. ', make('a', { href: '#try' }, 'Try it in your browser')));
+                   'through every node. ', make('a', { href }, 'Try it in your browser')));
 }
 
 export const overview = {
   draw(cluster) {
     const { title, node } = drawVerdict(cluster);
+    if (isVisitorError(cluster.failure?.error)) return { title, nodes: [node, newHere('demo')] };
     if (!cluster.status) return { title, nodes: [node] };
     return { title, nodes: [
       node, ...problemsCards(cluster.problemList), ...warningsOf(cluster), drawFigure(cluster),

@@ -23,3 +23,9 @@ export function accessToken() {
   }
   return sessionStorage.getItem(KEPT) ?? undefined;
 }
+
+/** Returns true if a node has refused an operator's route because the token is public. A proxy may
+ * have added that token, so the page cannot inspect it. */
+export function isVisitorError(error) {
+  return error?.status === 403 && /a public token cannot/.test(error.message);
+}

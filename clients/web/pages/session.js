@@ -7,7 +7,7 @@ import { DiscoveryClient } from '../client.js';
 import { Emitter } from '../events.js';
 import { ENDPOINTS_MAX } from '../nodes.js';
 import { endpointOf } from '../request.js';
-import { accessToken } from './access.js';
+import { accessToken, isVisitorError } from './access.js';
 import { heard, mayAsk } from './members.js';
 import { reasonOf } from './words.js';
 
@@ -19,6 +19,10 @@ const SOON_MS = 250; /* delay before polling after an event that suggests a chan
  * few peers. */
 const PEERS_MAX = 20000;
 const FIRST_PEERS = 200;
+/* Visitors poll a random sample, because their watches end at 1,000 peers. A full sample differs
+ * each time, so it stays long enough for the user to choose a peer. */
+const SAMPLE_PEERS = 50;
+const FULL_SAMPLE_MS = 15000;
 
 /**
  * A page's connection to the cluster. Events: `change` (redraw the page), `peer` ({type:
@@ -36,6 +40,8 @@ export class Session extends Emitter {
   watch = null;
   /** True if there are too many peers to watch, so that `peers` contains only the first ones. */
   isCrowded = false;
+  /** True with a public token. `peers` is then a sample, and there is no `status` or `members`. */
+  isVisitor = false;
   #given = [];
   #learns = true;
   #timer = null;
@@ -66,6 +72,7 @@ export class Session extends Emitter {
     this.members = [];
     this.status = null;
     this.node = null;
+    this.isVisitor = this.isCrowded = false;
     this.#use(client);
   }
 
@@ -130,7 +137,8 @@ export class Session extends Emitter {
   }
 
   get isLive() {
-    return this.watch ? this.watch.state === 'live' : this.isCrowded && this.#failures === 0;
+    if (this.watch) return this.watch.state === 'live';
+    return (this.isCrowded || this.isVisitor) && this.#failures === 0;
   }
 
   /** The URL of the connected node, or null. */
@@ -145,7 +153,7 @@ export class Session extends Emitter {
 
   /** True if `peers` is complete, as far as the node knows. */
   get isWhole() {
-    return this.isCurrent && this.isLive && this.status.converged;
+    return this.isLive && (this.isVisitor || (this.isCurrent && this.status.converged));
   }
 
   /* Starts watching the peers. If there are too many, only stores `first`, the first few of
@@ -182,21 +190,38 @@ export class Session extends Emitter {
     this.#timer = setTimeout(() => this.ask(), ms);
   }
 
+  async #pollCluster(client, turn) {
+    const [status, { members }] = await Promise.all(
+      [client.get('/v1/status'), client.get('/v1/members')]);
+    const first = status.peers <= PEERS_MAX ? null
+      : (await client.get(`/v1/peers?limit=${FIRST_PEERS}`)).peers;
+    if (turn !== this.#turn) return;
+    this.#failures = 0;
+    this.status = status;
+    this.members = heard(members, status.cut_off);
+    if (!this.#learn()) this.#watchPeers(status, first);
+  }
+
+  async #pollSample(client, turn) {
+    const { peers } = await client.get(`/v1/peers?sample=${SAMPLE_PEERS}`);
+    if (turn !== this.#turn) return;
+    this.#failures = 0;
+    this.isVisitor = true;
+    this.peers = new Map(peers.map((peer) => [peer.peer_id, peer]));
+    this.#talksTo(new URL(client.endpoint).host);
+  }
+
   async ask() {
     const { client } = this;
     const turn = this.#turn;
     this.#askedAt = performance.now();
     try {
-      const [status, { members }] = await Promise.all(
-        [client.get('/v1/status'), client.get('/v1/members')]);
-      const first = status.peers <= PEERS_MAX ? null
-        : (await client.get(`/v1/peers?limit=${FIRST_PEERS}`)).peers;
+      if (this.isVisitor) await this.#pollSample(client, turn);
+      else await this.#pollCluster(client, turn).catch((error) => {
+        if (!isVisitorError(error)) throw error;
+        return this.#pollSample(client, turn);
+      });
       if (turn !== this.#turn) return;
-      this.#failures = 0;
-      this.status = status;
-      this.members = heard(members, status.cut_off);
-      if (this.#learn()) return;
-      this.#watchPeers(status, first);
       if (this.isLive) this.emit('trouble', null);
     } catch (error) {
       if (turn !== this.#turn || error.code === 'aborted') return;
@@ -210,7 +235,8 @@ export class Session extends Emitter {
   }
 
   #pauseMs() {
-    if (this.#failures === 0) return ASK_MS;
+    if (this.#failures === 0)
+      return this.isVisitor && this.peers.size === SAMPLE_PEERS ? FULL_SAMPLE_MS : ASK_MS;
     return Math.min(AGAIN_MS * 2 ** (this.#failures - 1), ASK_MAX_MS);
   }
 

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 /* try.js - connects the parts of the console's view "Try it". Loaded when the user opens the
  * view. */
+import { accessToken } from './access.js';
 import { Ask } from './ask.js';
 import { byId, say } from './dom.js';
 import { Find } from './find.js';
+import { testIceServers } from './ice_card.js';
 import { Legend, tally } from './legend.js';
 import { Log } from './log.js';
 import { showPeers } from './peer_list.js';
@@ -48,7 +50,7 @@ function draw() {
   const peers = [...session.peers.values()];
   /* Draw the picture first, because it reads its own size. After other changes to the page, reading
    * a size would force the browser to lay out the page again. */
-  picture.show({
+  if (!session.isVisitor) picture.show({
     isBusy: drawn.isBusy, members: session.members, peers, counts: homeCounts(), me: you.peerId,
     talksTo: session.isLive ? session.node : null,
     talksWith: talk.isConnected ? talk.peerId : null,
@@ -145,6 +147,8 @@ function showTrouble(trouble) {
 }
 
 session.on('change', () => {
+  byId('try-view').classList.toggle('is-visitor', session.isVisitor);
+  say(byId('peers-title'), session.isVisitor ? 'Sample of peers' : 'Live peer list');
   tellNodes();
   redraw.soon();
 });
@@ -185,6 +189,13 @@ byId('where').addEventListener('submit', (event) => {
   event.preventDefault();
   connect();
 });
+/* The user may have entered a token in another view. */
+let token = accessToken();
+addEventListener('hashchange', () => {
+  if (token !== accessToken()) connect();
+  token = accessToken();
+});
+byId('ice-test').addEventListener('click', () => testIceServers(session.client));
 byId('log-clear').addEventListener('click', () => log.clear());
 session.on('endpoints', ({ endpoints }) => { byId('endpoints').value = endpoints.join('\n'); });
 byId('endpoints').value = Session.here;

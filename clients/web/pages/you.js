@@ -65,6 +65,7 @@ export class You {
     byId('signs').addEventListener('change', () => this.#signsChanged());
     session.on('endpoints', () => this.#endpointsChanged());
     session.on('peer', (event) => this.#orphaned(event));
+    session.on('talks', () => session.isVisitor && this.#useVisitorDefaults());
     this.#signsOffered();
   }
 
@@ -74,6 +75,13 @@ export class You {
   }
 
   /* --- The form ------------------------------------------------------------------------------ */
+
+  /* These also suit a token that is narrowed to `register:browser/visitor-*`. */
+  #useVisitorDefaults() {
+    if (this.client) return;
+    byId('peer-id').value = byId('peer-id').value.replace(/^tab-/, 'visitor-');
+    byId('archetypes').defaultValue = 'browser';
+  }
 
   #signsOffered() {
     if (globalThis.crypto?.subtle) return;

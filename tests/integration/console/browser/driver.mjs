@@ -15,8 +15,9 @@ import * as consoles from './console.mjs';
 import * as live from './live.mjs';
 import * as pages from './scenarios.mjs';
 import * as services from './services.mjs';
+import * as visitors from './visitors.mjs';
 
-const scenarios = { ...pages, ...consoles, ...live, ...services };
+const scenarios = { ...pages, ...consoles, ...live, ...services, ...visitors };
 const [folder, executablePath] = process.argv.slice(2);
 const require = createRequire(join(folder, 'here.js'));
 const { chromium } = require('playwright-core');

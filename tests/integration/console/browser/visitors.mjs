@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+/* visitors.mjs - browser tests of the console behind a proxy that adds a public token */
+import assert from 'node:assert/strict';
+
+async function chat(one, other) {
+  for (const page of [one, other]) {
+    await page.getByRole('heading', { name: 'Sample of peers' }).waitFor();
+    await page.getByRole('button', { name: 'Register' }).click();
+  }
+  const id = await other.getByLabel('Peer ID').inputValue();
+  await one.getByRole('button', { name: `Chat with ${id}` }).click();
+  await one.getByLabel('Message').fill('hello');
+  await one.keyboard.press('Enter');
+  await other.getByText(/visitor-\w+: hello/).waitFor();
+}
+
+export async function visitors_use_the_demo_and_operators_log_in(visit) {
+  const { url, token, closed_port: closedPort } = await visit.request('site');
+  visit.mayFail = true;
+  visit.allowHost(url);
+  const page = await visit.open(url, { isChecked: true });
+  await page.getByRole('link', { name: 'Try it in your browser' }).click();
+  const phone = await visit.open(`${url}/demo`, { isPhone: true });
+  await chat(page, phone);
+  const { peers } = await (await fetch(`${url}/discover?archetype=browser`)).json();
+  assert.deepEqual(peers.map(({ address }) => address), ['browser', 'browser']);
+  assert.doesNotMatch(await page.locator('body').innerText(), /job|Nodes|Network|token|on n0/);
+
+  await page.getByRole('button', { name: 'Test STUN and relays' }).click();
+  await page.getByText(`Open TCP port ${closedPort} on 127.0.0.1`).waitFor();
+  await page.getByText('2 of 4 tests passed.').waitFor();
+  await visit.checkAccess(page);
+  assert.ok(await phone.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
+
+  await page.getByRole('link', { name: 'Overview' }).click();
+  await page.getByLabel('Access token').fill(token);
+  await page.keyboard.press('Enter');
+  await page.getByText('viewed from n0').waitFor();
+  await page.getByRole('link', { name: 'Try it', exact: true }).click();
+  await page.locator('#network-count').getByText('1 node').waitFor();
+}
