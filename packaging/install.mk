@@ -7,6 +7,8 @@ MANDIR      ?= $(DATADIR)/man
 DOCDIR      ?= $(DATADIR)/doc/aurora
 UNITDIR     ?= $(PREFIX)/lib/systemd/system
 SYSUSERSDIR ?= $(PREFIX)/lib/sysusers.d
+# `aurora public` finds its files relative to the program.
+PRIVATEDIR   = $(shell dirname $(call quoted,$(BINDIR)))/lib/aurora
 
 MANUALS := $(patsubst $(BUILD)/%,$(BUILD)/man/%.1,$(PROGRAMS) $(SCRIPTS))
 man: $(MANUALS)
@@ -37,6 +39,7 @@ $(call $(1),644,$(UNITDIR),$(wildcard packaging/systemd/aurora*))
 $(call $(1),644,$(SYSUSERSDIR),packaging/systemd/sysusers.conf:aurora.conf)
 $(call $(1),644,$(DATADIR)/aurora/plans,$(wildcard packaging/plans/*.plan))
 $(call $(1),644,$(DATADIR)/aurora,packaging/node.conf $(wildcard monitoring/aurora-*))
+$(call $(1),644,$(PRIVATEDIR)/public,$(wildcard packaging/public/*))
 $(call $(1),644,$(DOCDIR),$(foreach d,$(DOCUMENTS),$(d):$(d)))
 $(call $(1),644,$(DATADIR)/bash-completion/completions,\
     $(addprefix $(COMPLETIONS)/aurora:,$(notdir $(PROGRAMS))))

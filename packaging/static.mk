@@ -38,7 +38,7 @@ $(BUILD)/packaging/static.o: private DEFINES += -DAURORA_NOTICE='"$(STATIC)/NOTI
 # Generates the script that installs Aurora on other machines. It is appended to the node's program,
 # so that they can download it from a node (node/daemon/app/installer.h).
 $(STATIC)/install: packaging/bundle packaging/install packaging/uninstall version.h \
-    packaging/node.conf $(SCRIPTS) $(wildcard monitoring/*-alerts.yml) \
+    packaging/node.conf $(SCRIPTS) $(wildcard monitoring/*-alerts.yml packaging/public/*) \
     $(wildcard packaging/systemd/aurora*) $(BUILD)/linked/aurora-node $(STATIC)/aurora
 	$(Q)packaging/bundle $(firstword $(subst -, ,$(shell $(CC) -dumpmachine))) \
 	    $(BUILD)/linked/aurora-node $(STATIC)/aurora $(STATIC)/NOTICE $(SCRIPTS) > $@.new

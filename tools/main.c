@@ -29,9 +29,10 @@ static const struct command *const commands[] = {
     &command_deregister, &command_health,     &command_maintenance, &command_weight,
     &command_status,     &command_problems,   &command_members,     &command_invite,
     &command_accept,     &command_forget,     &command_key,         &command_token,
-    &command_join,       &command_drain,      &command_leave,       &command_reset,
-    &command_uninstall,  &command_send,       &command_read,        &command_listen,
-    &command_publish,    &command_ask,        &command_serve,       &command_mcp,
+    &command_join,       &command_public,     &command_drain,       &command_leave,
+    &command_reset,      &command_uninstall,  &command_send,        &command_read,
+    &command_listen,     &command_publish,    &command_ask,         &command_serve,
+    &command_mcp,
 };
 #define COMMAND_COUNT (sizeof commands / sizeof *commands)
 
@@ -368,7 +369,8 @@ static enum exit_status request_run(struct request *request)
         return request_refuse(request, "an argument is missing");
     if (request->word_count > command->words_max)
         return mistyped_argument(request);
-    if (command == &command_accept || command == &command_reset || command == &command_uninstall) {
+    if (command == &command_accept || command == &command_reset || command == &command_uninstall ||
+        command == &command_public) {
         if (request->client.nodes.count > 0)
             return request_refuse(
                 request, "--node cannot be used here: this command changes only this machine");

@@ -124,4 +124,5 @@ extern const struct command command_members, command_peers, command_services, co
     command_send, command_read, command_publish, command_ask, command_serve, command_status,
     command_watch, command_why, command_key, command_token, command_mcp, command_invite,
     command_accept, command_join, command_leave, command_drain, command_forget, command_reset,
-    command_uninstall, command_run, command_weight, command_containers, command_problems;
+    command_uninstall, command_run, command_weight, command_containers, command_problems,
+    command_public;

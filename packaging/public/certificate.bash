@@ -1,0 +1,54 @@
+# SPDX-License-Identifier: Apache-2.0
+# certificate.bash - gets and renews the certificate for the site's name and the host's
+
+base64url() { basenc --base64url -w 0 | tr -d =; }
+
+# Registrations and certificates belong to one authority and one account.
+acme_folder() { echo "$STATE/acme-$(cat - "$STATE/account.key" <<<"$acme" | md5sum | head -c 8)"; }
+
+# See RFC 7638.
+acme_thumbprint() {
+    local modulus
+    modulus=$(openssl rsa -in "$STATE/account.key" -noout -modulus | cut -d = -f 2 |
+        basenc -d --base16 | base64url) || return
+    printf '{"e":"AQAB","kty":"RSA","n":"%s"}' "$modulus" | openssl dgst -sha256 -binary | base64url
+}
+
+# This command has its own lock. That of dehydrated would outlast a power cut.
+acme_run() {
+    timeout --foreground 300 dehydrated --config "$CONFIG/dehydrated.conf" --no-lock \
+        --accept-terms --privkey "$(acme_folder)/account.key" "$@"
+}
+
+# Lets `up` succeed without the authority while the certificate is good.
+certificate_is_current() { # FILE
+    local each
+    openssl x509 -in "$1" -noout -checkend $((30 * 86400)) >/dev/null 2>&1 || return
+    for each in "$name" "$host"; do
+        [[ $(openssl x509 -in "$1" -noout -checkhost "$each") == *'does match'* ]] || return
+    done
+}
+
+# Registering again is harmless, and repairs an interrupted registration.
+certificate_request() { # FOLDER
+    local names=$name
+    [[ $host == "$name" ]] || names+=" $host"
+    mkdir -p "$1" && rm -f "$1"/account.key* && cp "$STATE/account.key" "$1" &&
+        file_generate "$CONFIG/dehydrated.conf" root dehydrated.conf &&
+        acme_run --register && acme_run --cron --alias site --domain "$names"
+}
+
+certificate_renew() {
+    local folder cause log=$STATE/acme.log
+    folder=$(acme_folder)
+    if ! certificate_is_current "$folder/certs/site/cert.pem" &&
+        ! certificate_request "$folder" >"$log" 2>&1; then
+        cause=$(grep -m 1 '"detail"' "$log" || grep -m 1 ERROR "$log" || tail -n 1 "$log")
+        warn "no certificate from $acme: ${cause#*\"detail\"??}"
+        warn "this host must reach that URL, every A and AAAA record of $name must lead to the" \
+            "site, and TCP port 80 must be open to the internet. Correct that, and try again;" \
+            "details are in $log"
+        return 3
+    fi
+    file_write "$STATE/site.pem" aurora-edge "$(cat "$folder"/certs/site/{fullchain,privkey}.pem)"
+}

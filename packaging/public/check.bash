@@ -1,0 +1,101 @@
+# SPDX-License-Identifier: Apache-2.0
+# check.bash - uses the site as a visitor does, and publishes the result
+#
+# Nothing here depends on what visitors can register. Each probe prints the cause if it fails.
+
+RESULT_LIFETIME_S=7200
+
+visit() { # PATH CURL_OPTION...
+    { [[ ! $require_token ]] || token_header; } | request -H @- "${@:2}" "https://$host$1" 2>&1
+}
+
+probe_https() {
+    local reply
+    reply=$(visit /v1/ice -w '\n%{http_code}') || { echo "${reply%%$'\n'*}" && return 1; }
+    jq -ce 'select(.ice_servers)' <<<"${reply%$'\n'*}" 2>/dev/null | grep . && return
+    echo "status ${reply##*$'\n'} $(jq -r .error <<<"${reply%$'\n'*}" 2>/dev/null)"
+    return 1
+}
+
+probe_certificate() {
+    local chain remedy="run \`sudo aurora public renew\`"
+    [[ ! $behind_proxy ]] || remedy="renew it in your web server"
+    chain=$(timeout 15 openssl s_client -4 -connect "$host:443" -servername "$name" \
+        </dev/null 2>/dev/null) || true
+    [[ $chain == *'BEGIN CERT'* ]] || { echo "no TLS response on TCP port 443" && return 1; }
+    echo "expires within 14 days; $remedy"
+    openssl x509 -noout -checkend $((14 * 86400)) <<<"$chain" >/dev/null
+}
+
+# curl cannot close a WebSocket, so it waits for its time limit, which grows with each attempt.
+probe_websocket() {
+    echo "the upgrade failed; a proxy must pass on the headers Upgrade and Connection"
+    [[ $(visit /v1/connect --http1.1 --max-time $((attempt ** 2)) -o /dev/null -D - \
+        -H 'Connection: upgrade' -H 'Upgrade: websocket' -H 'Sec-WebSocket-Version: 13' \
+        -H "Sec-WebSocket-Key: $(openssl rand -base64 16)") == *'HTTP/1.1 101'* ]]
+}
+
+probe_relay() { # URL ICE_RESPONSE
+    local server port flags=() protocol=UDP login address output
+    IFS=':?' read -r _ server port _ <<<"$1"
+    [[ $1 != *transport=tcp ]] || flags=(-t) protocol=TCP
+    [[ $1 != turns:* ]] || flags+=(-S)
+    read -r address _ < <(getent ahostsv4 "$server") || { echo "no A record" && return 1; }
+    mapfile -t login < <(jq -r '.ice_servers[] | select(.username) | .username, .credential' \
+        <<<"$2")
+    output=$(timeout 20 turnutils_uclient "${flags[@]}" -y -c -n 3 -u "${login[0]-}" \
+        -w "${login[1]-}" -p "$port" "$address" 2>&1) || true
+    echo "no data; open $protocol port $port, or repeat \`aurora public up\` on that host"
+    [[ $output =~ tot_recv_msgs=[1-9] ]]
+}
+
+# This host's relays count even if the node omits them as unhealthy. Those of the other hosts are
+# tried too, because only an outsider sees a provider's firewall.
+relay_urls() { # ICE_RESPONSE
+    printf '%s\n' "turn:$host:3479" "turn:$host:3479?transport=tcp"
+    [[ $behind_proxy ]] || echo "turns:$host:443?transport=tcp"
+    jq -r '.ice_servers[].urls[] | select(test("^turns?:[a-z0-9]"))' <<<"$1"
+}
+
+# Prints the probe's last output. One lost packet or a busy moment must not raise an alarm.
+with_retries() { # PROBE...
+    local attempt output
+    for attempt in 1 2 3; do
+        output=$("$@") && echo "$output" && return
+        ((attempt == 3)) || sleep 1
+    done
+    echo "$output"
+    return 1
+}
+
+report_probe() { # TITLE PROBE...
+    local cause
+    if cause=$(with_retries "${@:2}"); then echo "ok      $1"; else echo "FAILED  $1: $cause"; fi
+}
+
+run_probes() {
+    local ice url
+    report_probe certificate probe_certificate
+    ice=$(with_retries probe_https) || { echo "FAILED  HTTPS: $ice" && return; }
+    echo "ok      HTTPS"
+    {
+        report_probe WebSocket probe_websocket &
+        while read -r url; do
+            report_probe "$url" probe_relay "$url" "$ice" &
+        done < <(relay_urls "$ice" | sort -u)
+    } | sort -b -k 2
+}
+
+check_site() {
+    local results failure
+    echo "Checking https://$host as a visitor"
+    results=$(run_probes)
+    echo "$results"
+    if failure=$(grep -m 1 ^FAILED <<<"$results"); then
+        edge_set healthy-until 0
+        aurora health "site-$host" unhealthy --reason "${failure:8:100}" >/dev/null
+        return 1
+    fi
+    edge_set healthy-until $((EPOCHSECONDS + RESULT_LIFETIME_S))
+    aurora health "site-$host" healthy >/dev/null
+}

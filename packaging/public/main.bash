@@ -1,0 +1,130 @@
+# SPDX-License-Identifier: Apache-2.0
+# main.bash - the actions of `aurora public`
+#
+# Usage: bash main.bash BIN ACTION [OPTION=VALUE]... -- [ARGUMENT]...
+#
+# tools/commands/public.c parses the command line, and has the help. BIN is the programs' folder.
+set -euo pipefail
+shopt -s inherit_errexit
+shopt -u patsub_replacement 2>/dev/null || true
+umask 077
+
+HERE=$(realpath "$(dirname "$0")") BIN=${1%/}
+CONFIG=/etc/aurora/public STATE=/var/lib/aurora-public RUN=/run/aurora-edge
+UNITS=/etc/systemd/system
+export LC_ALL=C PATH=$PATH:/usr/sbin:/sbin
+unset "${!AURORA_@}" # the site always belongs to the installed node
+
+source "$HERE/settings.bash"
+source "$HERE/files.bash"
+source "$HERE/packages.bash"
+source "$HERE/preflight.bash"
+source "$HERE/node.bash"
+source "$HERE/servers.bash"
+source "$HERE/certificate.bash"
+source "$HERE/token.bash"
+source "$HERE/check.bash"
+source "$HERE/invitation.bash"
+
+warn() { printf 'aurora public: %s\n' "$*" >&2; }
+fail() { warn "$@" && exit 3; }
+fail_usage() { warn "$*; see \`aurora help public\`" && exit 1; }
+aurora() { "$BIN/aurora" --timeout 60 "$@"; }
+request() { curl -q -sS -4 --noproxy '*' --max-time 15 "$@"; }
+
+print_summary() {
+    echo
+    if [[ $require_token ]]; then
+        echo "Every request needs a token; see \`aurora help token\`."
+    elif [[ " $can " == *' register '* ]]; then
+        echo "Anybody can now list peers, pose as any service, and take over unprotected ones, as"
+        echo "with the original service. --can narrows the permissions, which are: $can"
+    else
+        echo "Anybody now has these permissions: $can"
+    fi
+    echo "The relay sends at most $relay_limit Mbit/s, or $((relay_limit * 31 * 86400 / 8000)) GB" \
+        "a month in the worst case (--relay-limit)."
+    [[ $host == "$name" ]] ||
+        echo "Options apply to this host only. Give $name an A record for $public_ip."
+    echo "Open in your firewall: TCP 80, 443 and 3479; UDP 3478, 3479 and 49152-65535"
+    echo "Test from a browser:   https://$name/demo"
+    echo "For uptime monitors:   https://$host/public-health"
+    echo
+}
+
+# Every step compares what is wanted with what is there, so a run can be repeated from any point.
+set_up() {
+    settings_require_complete
+    echo "Checking the name, the ports and the node"
+    find_public_address
+    packages_install curl:curl jq:jq iproute2:ss openssl:openssl
+    require_free_ports
+    require_suitable_node
+    require_no_private_peers
+    packages_install haproxy:haproxy coturn:turnserver nftables:nft dehydrated:dehydrated \
+        socat:socat
+    servers_prepare
+    node_validate
+    if [[ ! $behind_proxy ]]; then
+        echo "Checking the certificate, and requesting one if needed"
+        edge_start_for_challenges
+        require_name_leads_here
+        certificate_renew || exit 3
+    fi
+    echo "Starting the relay, HAProxy and the node"
+    settings_save
+    relay_start
+    node_start_after edge_start
+    token_renew || exit 3
+    settings_save_permissions
+    systemctl -q enable --now aurora-public.timer
+    print_summary
+    [[ ! $behind_proxy ]] || print_proxy_instructions
+    check_site || exit 8
+    printf '\nhttps://%s\n' "$name"
+}
+
+# A failed renewal must not prevent the check, which reports what visitors will notice.
+renew() {
+    local status=0
+    [[ $behind_proxy ]] || { certificate_renew && edge_apply; } || status=3
+    token_renew || status=3
+    { firewall_write && firewall_apply; } || status=3
+    check_site || status=8
+    return "$status"
+}
+
+# HAProxy stops first, because the node may need no tokens afterwards.
+take_down() {
+    packages_release
+    servers_remove
+    token_revoke
+    node_restore
+    rm -rf "$CONFIG" "$STATE"/{edge.map,token,token.for,applied-*}
+    echo "This host is not public."
+    [[ ! -d $STATE ]] || echo "Debian's packages are kept, as are the secrets in $STATE."
+}
+
+action=$2
+shift 2
+options=()
+while [[ $1 != -- ]]; do options+=("$1") && shift; done
+shift
+[[ $action != up || $# == 0 ]] || options=("name=$1" "${options[@]}")
+(settings_take "${options[@]}") # mistakes are reported even without root
+((EUID == 0)) || fail "this command requires root: try sudo"
+[[ -d /run/systemd/system || $action == down ]] || fail "this command requires systemd"
+exec 9>/run/aurora-public.lock
+flock -n 9 || { warn "waiting for another run of this command" && flock 9; }
+[[ $action == down ]] || settings_load "$CONFIG/settings"
+[[ $action =~ ^(up|join|down)$ || -e $STATE/edge.map && $name ]] ||
+    fail "this host is not public yet; run: sudo aurora public up NAME --agree-tos"
+settings_take "${options[@]}"
+case $action in
+up) set_up ;;
+check) check_site || exit 8 ;;
+renew) renew ;;
+invite) invitation_print "$1" ;;
+join) invitation_accept "$1" "$2" ;;
+down) take_down ;;
+esac

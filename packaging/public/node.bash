@@ -1,0 +1,86 @@
+# SPDX-License-Identifier: Apache-2.0
+# node.bash - maintains a block at the end of the node's configuration
+
+NODE_CONF=/etc/aurora/node.conf
+BLOCK_BEGIN='# begin aurora public (generated; put your own settings above)'
+BLOCK_END='# end aurora public'
+
+node_user_lines() { sed "/^$BLOCK_BEGIN\$/,/^$BLOCK_END\$/d" "$NODE_CONF"; }
+node_user_sets() { grep -qE "^[[:space:]]*${1//-/[-_]}[[:space:]]*=" <<<"$(node_user_lines)"; }
+
+node_member_addresses() {
+    aurora members --json | jq -er --arg own "$public_ip" '[$own, (.members[] | select(.self | not)
+        | .gossip_all[]? | capture("^(?<ip>[0-9.]+):").ip)] | unique | join(", ")'
+}
+
+# The user's own setting wins over the template's, except for lists, which take both, and for
+# `access`. An existing cluster keeps the addresses at which its nodes reach each other.
+node_block() {
+    local line
+    render node.conf | while read -r line; do
+        case $line in
+        '' | '#'*) false ;;
+        *=turn-tls*) [[ ! $behind_proxy ]] ;;
+        service* | trust-proxy* | access*) true ;;
+        cors-origin*) [[ $origin ]] ;;
+        advertise*) ! node_user_sets advertise && { [[ $is_invited ]] || ! node_user_sets bind; } ;;
+        *) ! node_user_sets "${line%% *}" ;;
+        esac || continue
+        echo "$line"
+    done
+}
+
+node_text() { # BLOCK
+    node_user_lines | awk 1 # ends the last line
+    [[ ! $1 ]] || printf '%s\n' "$BLOCK_BEGIN" "$1" "$BLOCK_END"
+}
+
+# Keeps the file's owner and mode, and a link to it.
+node_write() { # BLOCK
+    local file
+    file=$(realpath "$NODE_CONF")
+    cp -p "$file" "$file.public"
+    node_text "$1" >"$file.public" || fail "cannot write $file"
+    sync "$file.public"
+    if cmp -s "$file.public" "$file"; then rm "$file.public"; else mv "$file.public" "$file"; fi
+}
+
+node_validate() {
+    local output status=0 draft=$NODE_CONF.public
+    cp -p "$NODE_CONF" "$draft"
+    node_text "$(node_block)" >"$draft"
+    output=$("$BIN/aurora-node" --check --config "$draft" --data /var/lib/aurora \
+        --key-file /etc/aurora/keys 2>&1) || status=$?
+    rm "$draft"
+    ((status == 0)) || fail "the site's settings conflict with those in $NODE_CONF: $output"
+}
+
+# Runs the command that opens the site. A node with outdated settings is stopped first, because it
+# may need no tokens.
+node_start_after() { # COMMAND
+    local block
+    block=$(node_block)
+    cmp -s "$NODE_CONF" <(node_text "$block") || rm -f "$STATE/applied-node"
+    node_write "$block"
+    trap 'systemctl start aurora' EXIT
+    once_for node "$(cat "$NODE_CONF" "$STATE/turn-secret")" unit_control stop aurora
+    "$1"
+    trap - EXIT
+    unit_control start aurora
+    aurora status --wait >/dev/null
+}
+
+# A member of a cluster keeps the settings that connect it to the others.
+node_restore() {
+    local kept=''
+    if grep -qsxF "$BLOCK_BEGIN" "$NODE_CONF"; then
+        if [[ $(aurora members --json 2>/dev/null | jq '.count > 1') == true ]]; then
+            kept=$(sed -n "/^$BLOCK_BEGIN\$/,/^$BLOCK_END\$/p" "$NODE_CONF" |
+                grep -E '^(bind|advertise|access) ')
+            echo "The node stays in its cluster. Remove this host from the site's A records."
+        fi
+        node_write "$kept"
+    fi
+    [[ ! -e $CONFIG/settings || ! -d /run/systemd/system ]] ||
+        unit_control try-restart aurora || true
+}

@@ -1,0 +1,91 @@
+# SPDX-License-Identifier: Apache-2.0
+# preflight.bash - finds what would keep the site from working, and names the remedy
+
+address_of() { # NAME
+    local found
+    found=$(getent ahostsv4 "$1" | cut -d ' ' -f 1 | sort -u | paste -s -d ' ') ||
+        fail "$1 has no A record in DNS. Add one with the host's public IPv4 address, wait until" \
+            "it resolves, and try again"
+    [[ " $found" != *' 127.'* ]] ||
+        fail "$1 resolves to $found here. Remove the name from /etc/hosts, and give it an A" \
+            "record with the host's public address"
+    [[ $found != *' '* ]] ||
+        fail "$1 has several addresses ($found). Each host needs a name that leads only to it," \
+            "without a CDN; add an A record, and pass that name with --host"
+    echo "$found"
+}
+
+find_public_address() {
+    public_ip=$(address_of "$host")
+    getent ahostsv4 "$name" >/dev/null || address_of "$name"
+}
+
+require_free_port() { # PROTOCOL PORT OWN_UNIT REMEDY
+    local socket
+    while read -r socket; do
+        [[ $socket =~ \"([^\"]*)\",pid=([0-9]+) ]] || fail "${1^^} port $2 is in use. $4"
+        grep -qs "/$3.service\$" "/proc/${BASH_REMATCH[2]}/cgroup" ||
+            fail "${1^^} port $2 is in use by ${BASH_REMATCH[1]}. $4"
+    done < <(ss -Hlnp "--$1" "sport = :$2")
+}
+
+require_free_ports() {
+    local port move="Stop that program, or move it to another port"
+    if [[ $behind_proxy ]]; then
+        require_free_port tcp 4779 aurora-edge "$move"
+    else
+        for port in 80 443; do
+            require_free_port tcp $port aurora-edge \
+                "Stop that program, or add --behind-proxy to keep it in front of Aurora"
+        done
+    fi
+    require_free_port udp 3478 aurora "$move"
+    require_free_port udp 3479 aurora-turn "$move"
+    require_free_port tcp 3479 aurora-turn "$move"
+}
+
+require_suitable_node() {
+    local option
+    [[ -e $NODE_CONF ]] || fail "$NODE_CONF is missing; install Aurora as a service first"
+    for option in tls-cert turn-secret-file http-url; do
+        ! node_user_sets $option ||
+            fail "$NODE_CONF sets $option, which this command manages. Remove that line, and" \
+                "restart the node"
+    done
+    # An earlier run may have written the settings that keep the node from starting.
+    systemctl start aurora || { servers_remove && node_restore && unit_control start aurora; } ||
+        exit 3
+    request -o /dev/null http://127.0.0.1:4780/health ||
+        fail "the node does not serve HTTP at 127.0.0.1:4780. Add that address to \`http\` in" \
+            "$NODE_CONF, and restart the node"
+}
+
+# Only peers that were there before the site opened are known to be private.
+require_no_private_peers() {
+    local peers
+    [[ ! $publish_peers && ! $require_token ]] || return 0
+    [[ ! -e $STATE/token.for ]] || return 0
+    aurora status --wait >/dev/null
+    peers=$(aurora peers --json | jq -r '[.peers[]
+        | select(.static and (.archetypes - ["stun", "turn", "turn-tls"] == []
+            or .peer_id == "site-" + .address) | not) | .peer_id | @json][:5] | join(", ")')
+    [[ ! $peers ]] ||
+        fail "this cluster has private peers, such as $peers, and anybody could read their" \
+            "addresses and metadata. Use another cluster or --require-token, or add" \
+            "--publish-peers, with --can to keep visitors from changing them"
+}
+
+# Certificate authorities limit failed attempts, so try their route first.
+require_name_leads_here() {
+    local reply
+    for _ in 1 2 3; do
+        reply=$(request --max-time 5 "http://$host/aurora-host" 2>&1) || true
+        [[ $reply != "$host 0" ]] || return 0
+        sleep 1
+    done
+    [[ $reply != "$host "* ]] ||
+        fail "$host ($public_ip) is a CDN or proxy, which cannot carry TURN. Point the A record" \
+            "directly at this host"
+    fail "http://$host ($public_ip) does not lead to this host. Correct the A record, open TCP" \
+        "port 80 in your firewall, and try again"
+}

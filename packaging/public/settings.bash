@@ -1,0 +1,83 @@
+# SPDX-License-Identifier: Apache-2.0
+# settings.bash - validates and remembers the options of `aurora public up`
+#
+# Values are copied into the files of five programs. So none may contain a character that is special
+# in any of them. Permissions are the exception: they are only ever a command's arguments.
+
+SETTINGS=(name host origin acme relay_limit agree_tos behind_proxy require_token publish_peers
+    is_invited public_ip)
+name='' host='' origin='' acme=https://acme-v02.api.letsencrypt.org/directory relay_limit=20
+agree_tos='' behind_proxy='' require_token='' publish_peers='' is_invited='' public_ip=''
+can='read register send' saved_can=''
+
+require_match() { # WHAT VALUE PATTERN EXPECTED
+    [[ $2 =~ ^($3)$ ]] || fail_usage "$1: ${2@Q} is not valid; expected $4"
+}
+
+require_name() { # WHAT VALUE
+    require_match "$1" "$2" '([a-z0-9]([a-z0-9-]*[a-z0-9])?\.)+[a-z][a-z0-9-]*' \
+        "a DNS name such as p2p.example.net"
+    ((${#2} <= 64)) || fail_usage "$1: $2 is too long; a certificate's name has up to 64 characters"
+}
+
+settings_take() { # OPTION=VALUE...
+    local each option value new_can='' new_origin='' site='[a-z-]+://[][a-zA-Z0-9.:-]+'
+    for each; do
+        option=${each%%=*} value=${each#*=}
+        case $option in
+        name)
+            require_name NAME "${value,,}"
+            [[ $host != "$name" ]] || host=${value,,}
+            name=${value,,}
+            ;;
+        host) require_name --host "${value,,}" && host=${value,,} ;;
+        origin)
+            new_origin+=${new_origin:+,}${value//, /,} origin=$new_origin
+            require_match --origin "$origin" "\\*|$site(,$site)*" \
+                "origins without a path, such as https://example.net, or *"
+            ;;
+        can)
+            require_match --can "$value" 'public|read|(register|send)(:[^[:space:][:cntrl:]]+)?' \
+                "one of read, register[:ARCHETYPE[/ID]] and send[:ARCHETYPE[/ID]]"
+            [[ ! $value =~ ^register:(turn|stun)(/|$) ]] ||
+                fail_usage "--can: $value would let anybody redirect your visitors' calls"
+            new_can+=${new_can:+ }$value can=$new_can
+            ;;
+        acme)
+            require_match --acme "$value" 'https://[a-zA-Z0-9.:/_-]+' "an ACME directory's URL"
+            acme=$value
+            ;;
+        relay-limit)
+            require_match --relay-limit "$value" '[1-9][0-9]{0,3}|10000' "Mbit/s, from 1 to 10000"
+            relay_limit=$value
+            ;;
+        *) printf -v "${option//-/_}" yes ;;
+        esac
+    done
+}
+
+settings_require_complete() {
+    [[ $name ]] || fail_usage "the site's DNS name is missing"
+    [[ $agree_tos || $behind_proxy ]] ||
+        fail_usage "add --agree-tos to accept the certificate authority's terms of service" \
+            "(Let's Encrypt: https://letsencrypt.org/repository/)"
+}
+
+settings_load() { # FILE
+    local key value
+    [[ -e $1 ]] || return 0
+    while read -r key value; do
+        [[ " can ${SETTINGS[*]} " != *" $key "* ]] || printf -v "$key" %s "$value"
+    done <"$1"
+    saved_can=$can
+}
+
+# Changed permissions are saved only once the node has accepted them, or renewals would fail.
+settings_save() {
+    local key can=${saved_can:-$can}
+    file_write "$CONFIG/settings" root "$(for key in can "${SETTINGS[@]}"; do
+        echo "$key ${!key}"
+    done)"
+}
+
+settings_save_permissions() { saved_can=$can && settings_save; }
