@@ -141,7 +141,7 @@ async function probeRelayPorts(relays, candidates) {
       (await result).state === 'ok' ? target : Promise.reject()))),
     Promise.any(candidates.map(async (candidate) => await candidate ?? Promise.reject())),
   ]).catch(() => null);
-  return found ? probeRelay(...found)
+  return found ? probeRelay(found[0], found[1])
     : { state: 'skipped', text: 'This test needs STUN and a working relay on this host.' };
 }
 
