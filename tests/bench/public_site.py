@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The cluster of docs/start/public-site.md, with its load balancers and visitors (visitors.c).
 
-The nodes' settings, HAProxy's configuration and the page's token are read from that guide."""
+The nodes' settings and HAProxy's configuration come from the templates of `aurora public`."""
 
 from __future__ import annotations
 
@@ -9,16 +9,15 @@ import contextlib
 import json
 import pathlib
 import re
-import shlex
 import socket
 import subprocess
 import time
 from typing import Iterator, NamedTuple
 
-import manual
 from harness import NODE, Node, TimedOut, aurora, run, secret_file, wait_until
 from measure import cpu_seconds, helper
 from partitions import Network, private_network
+from site_templates import narrow_permissions, node_settings, plain_haproxy, replaced
 
 HOSTS = 3
 SAMPLE = 5  # as on the guide's page
@@ -26,15 +25,13 @@ VISITORS_MAX = 1 << 20  # of each generator; visitors.c has the same number and 
 IS_REGISTERED, WAS_UNKNOWN = 1, 2
 # Each request takes two of HAProxy's open files, and a process may be limited to 20,000.
 PROXY_CONNECTIONS = 9800
-# The timeouts are those of Debian's package, to whose file the guide appends its example.
-PROXY_DEFAULTS = f"""global
-    nbthread 1
-    maxconn {PROXY_CONNECTIONS}
-defaults
-    mode http
-    timeout connect 5s
-    timeout client 50s
-    timeout server 50s
+# A page moves to another host when its own fails. The generators cannot, so HAProxy does that.
+FAILOVER = """balance source
+    hash-type consistent
+    option httpchk GET /ready
+    option redispatch 1
+    timeout check 3s
+    default-server check inter 1s fall 2 tcp-ut 3s
 """
 
 
@@ -50,40 +47,30 @@ class Totals(NamedTuple):
     late_s: float  # the longest delay of a generator since the previous totals
 
 
-def replaced(pattern: str, replacement: str, text: str) -> str:
-    result, count = re.subn(pattern, replacement, text)
-    if count == 0:
-        raise RuntimeError(f"the guide's example no longer has {pattern!r}")
-    return result
-
-
 def node_options(has_public_tokens: bool) -> list[str]:
     """Without public tokens, all visitors would share one client's rate limits, so those keep their
-    defaults. STUN is left out, because the nodes would share its port."""
-    lines = re.findall(r"(?m)^([\w-]+) = (.*)$", manual.example("public-site-setup", "ini"))
-    settings = {**dict(lines), "trust-proxy": "127.0.0.1", "access": "all"}
+    defaults."""
+    settings = {**node_settings(), "cors-origin": "https://example.net"}
     return [f"--{name}={value}" for name, value in settings.items()
-            if name != "stun" and (has_public_tokens or not name.startswith("client-"))]
+            if has_public_tokens or not name.startswith("client-")]
 
 
-def proxy_config(port: int, nodes: list[Node]) -> str:
+def proxy_config(folder: pathlib.Path, port: int, nodes: list[Node]) -> str:
     """Visitors share connections, so each request names its visitor's address."""
-    text = manual.example("public-site-setup", "haproxy")
-    text = replaced(r"bind .*", f"bind 127.0.0.1:{port}", text)
+    text = plain_haproxy(folder, f"127.0.0.1:{port}", nodes[0].http)
     text = replaced(r"maxconn \d+", f"maxconn {PROXY_CONNECTIONS}", text)
     text = replaced(r"(?=http-request add-header X-Forwarded-For)",
                     "http-request set-src hdr(X-Visitor)\n    ", text)  # fmt: skip
-    for number, node in enumerate(nodes, 1):
-        text = replaced(rf"10\.0\.0\.{number}:4780", node.http, text)
-    return PROXY_DEFAULTS + text
+    servers = "".join(f"    server {node.name} {node.http}\n" for node in nodes)
+    text = replaced(r"server node .*", FAILOVER + servers, text)
+    return f"global\n    nbthread 1\n    maxconn {PROXY_CONNECTIONS}\n{text}"
 
 
 def page_token(node: Node, has_public_tokens: bool) -> str:
-    words = shlex.split(manual.example("public-site-token").replace("\\\n", " "), comments=True)
-    words = words[words.index("token") :]
+    words = narrow_permissions()
     if not has_public_tokens:
         del words[words.index("public") - 1 : words.index("public") + 1]
-    token: str = aurora(*words, "--data", node.data)
+    token: str = aurora("token", "new", *words, "--data", node.data)
     return token
 
 
@@ -123,7 +110,7 @@ class Site:
     def start_proxy(self, host: int) -> int:
         port: int = self.network.reserve_port()
         config = self.folder / f"haproxy{host}.cfg"
-        config.write_text(proxy_config(port, self.nodes))
+        config.write_text(proxy_config(self.folder, port, self.nodes))
         self.launch(f"haproxy{host}", "haproxy", "-db", "-f", config)
 
         def is_listening() -> bool:

@@ -11,6 +11,7 @@ import subprocess
 import pytest
 
 import manual
+import site_templates
 from harness import free_port, wait_until
 from visitor_site import Site, description
 
@@ -22,6 +23,8 @@ EXAMPLES = [
     for block in manual.parse(text)
     if re.search(r"(?m)^ *(server|proxy_pass|reverse_proxy) .*:4780\b", block.text)
 ]
+TEMPLATE = site_templates.render("haproxy.cfg", STATE="", RUN="")
+EXAMPLES.append(pytest.param(manual.Block("", "haproxy", TEMPLATE), id="public-site-template"))
 CDN, UNTRUSTED = "127.0.0.2", "127.0.0.3"
 ANN, EVE = "198.51.100.1", "198.51.100.2"
 CONFIGS = {

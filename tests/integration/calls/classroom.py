@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""Measures many pages at one address, on three nodes with the limits of the public site's guide.
+"""Measures many pages at one address, on three nodes with the limits of a public site.
 
 direct, relayed  60 pages arrive within five seconds, and call five others each.
 dead-proxy       200 pages lose their HAProxy's host. Their node stays, and keeps the dead sockets.
@@ -16,7 +16,6 @@ from __future__ import annotations
 import argparse
 import contextlib
 import json
-import re
 import socket
 import subprocess
 import sys
@@ -27,29 +26,16 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "support"))
 
-import manual  # noqa: E402
+import site_templates  # noqa: E402
 from harness import Cluster, Node, aurora, secret_file, wait_until  # noqa: E402
 
 PAGE_COUNTS = {"direct": 60, "relayed": 60, "dead-proxy": 200, "dead-node": 200}
-PERMISSIONS = ("public", "read", "register:browser/visitor-*", "send:browser")
-PROXY = """
-global
-    nbthread 1
-    maxconn 1000
-listen site
-    mode http
-    bind fd@{listener}
-    timeout connect 10s
-    timeout client 1h
-    timeout server 1h
-    http-request set-header X-Forwarded-For 198.51.100.1
-    server node {node}
-"""
+PROXY_LIMITS = "global\n    nbthread 1\n    maxconn 1000\n"
 
 
-def guide_limits() -> dict[str, str]:
-    page = manual.page("public-site-setup")
-    limits = dict(re.findall(r"(?m)^(client-\w+|visitor-limit) = (\d+)$", page))
+def site_limits() -> dict[str, str]:
+    limits = {name: value for name, value in site_templates.node_settings().items()
+              if name.startswith(("client-", "visitor-"))}  # fmt: skip
     assert "client-registrations" in limits
     return limits
 
@@ -69,7 +55,7 @@ def start_nodes(cluster: Cluster, limits: dict[str, str]) -> str:
     cluster.wait_all_alive()
     for node in cluster.nodes:
         wait_until(lambda: len(node.get("/v1/ice").json().get("ice_servers", [])) == 6, 30, "TURN")
-    return aurora(*new_token, *(f"--can={permission}" for permission in PERMISSIONS))
+    return aurora(*new_token, *site_templates.narrow_permissions())
 
 
 @contextlib.contextmanager
@@ -78,7 +64,8 @@ def proxy_for(node: Node, folder: Path) -> Iterator[tuple[str, int]]:
     with socket.create_server(("127.0.0.1", 0), backlog=1000) as listener:
         port, descriptor = listener.getsockname()[1], listener.fileno()
         config = folder / f"haproxy-{port}.cfg"
-        config.write_text(PROXY.format(listener=descriptor, node=node.http))
+        text = site_templates.plain_haproxy(folder, f"fd@{descriptor}", node.http)
+        config.write_text(PROXY_LIMITS + site_templates.replaced(r"%\[src]", "198.51.100.1", text))
         with subprocess.Popen(["haproxy", "-db", "-f", config], pass_fds=[descriptor]) as process:
             try:
                 yield f"http://127.0.0.1:{port}", process.pid
@@ -87,7 +74,7 @@ def proxy_for(node: Node, folder: Path) -> Iterator[tuple[str, int]]:
 
 
 def measure(cluster: Cluster, scenario: str, limits: Sequence[str] = ()) -> dict:
-    token = start_nodes(cluster, guide_limits() | dict(limit.split("=") for limit in limits))
+    token = start_nodes(cluster, site_limits() | dict(limit.split("=") for limit in limits))
     first, second, _ = cluster.nodes
     targets = [first if scenario == "dead-node" else second, second, second]
     with contextlib.ExitStack() as stack:

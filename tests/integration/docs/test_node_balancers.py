@@ -1,12 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the guides' HAProxy configurations for nodes, without TLS, in one network namespace."""
+"""Runs HAProxy in front of nodes, as the manual and a public site do, but without TLS."""
 
 import contextlib
 import http.client
 import http.server
 import re
 import resource
-import shlex
 import socket
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -19,19 +18,13 @@ import harness
 import manual
 from dialogue import Program
 from own_network import own_network  # noqa: F401 (a fixture)
+from site_templates import narrow_permissions, node_settings, plain_haproxy
 
 pytestmark = pytest.mark.extended("needs root and HAProxy")
 
 HOSTS = ("10.0.0.1", "10.0.0.2", "10.0.0.3")
-DEBIAN_DEFAULTS = """defaults
-    mode http
-    timeout connect 5s
-    timeout client 50s
-    timeout server 50s
-"""
-PUBLIC_SITE = DEBIAN_DEFAULTS + manual.example("public-site-setup", "haproxy")
 TIMEOUT_S = 30
-# Half of the guide's 10,000 pages, and a margin for the uneven shares of consistent hashing.
+# Half of the manual's 10,000 pages, and a margin for uneven shares.
 PAGES_PER_SURVIVOR = 6000
 UPGRADE = ("GET /v1/connect?access_token={} HTTP/1.1\r\nHost: discovery.example.net\r\n"
            "Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n"
@@ -84,6 +77,10 @@ def start_haproxy(stack: contextlib.ExitStack, folder: Path, config: str) -> Pro
     return haproxy
 
 
+def start_public_site(stack: contextlib.ExitStack, folder: Path, node: str) -> None:
+    start_haproxy(stack, folder, plain_haproxy(folder, "127.0.0.1:80", node))
+
+
 def connect(stack: contextlib.ExitStack, visitor: int) -> http.client.HTTPConnection:
     address = f"198.18.{visitor // 250}.{1 + visitor % 250}"
     connection = http.client.HTTPConnection("127.0.0.1", 80, TIMEOUT_S, (address, 0))
@@ -99,13 +96,11 @@ def host_of(connection: http.client.HTTPConnection) -> str:
     return response.read().decode()
 
 
-@pytest.mark.parametrize("config", [PUBLIC_SITE, manual.example("haproxy-for-nodes")],
-                         ids=["public site", "networking"])  # fmt: skip
 def test_dead_host_fails_no_request_and_moves_only_its_own_visitors(
-    stack: contextlib.ExitStack, tmp_path: Path, config: str
+    stack: contextlib.ExitStack, tmp_path: Path
 ) -> None:
     start_backends(stack)
-    haproxy = start_haproxy(stack, tmp_path, config)
+    haproxy = start_haproxy(stack, tmp_path, manual.example("haproxy-for-nodes"))
     visitors = [connect(stack, number) for number in range(60)]
     before = [host_of(visitor) for visitor in visitors]
     assert set(before) == set(HOSTS)
@@ -124,7 +119,7 @@ def test_dead_host_fails_no_request_and_moves_only_its_own_visitors(
 
 def test_one_address_gets_1200_connections(stack: contextlib.ExitStack, tmp_path: Path) -> None:
     start_backends(stack)
-    start_haproxy(stack, tmp_path, PUBLIC_SITE)
+    start_public_site(stack, tmp_path, f"{HOSTS[0]}:4780")
     for _ in range(1200):
         host_of(connect(stack, 0))
     with pytest.raises(ConnectionError):
@@ -138,13 +133,10 @@ def test_surviving_node_holds_its_share_of_10000_pages(
     if resource.getrlimit(resource.RLIMIT_NOFILE)[1] < 20000:
         pytest.skip("needs a hard limit of 20,000 open files")
     keys = harness.secret_file(tmp_path / "keys", harness.aurora("key", "new"))
-    (tmp_path / "node.conf").write_text(manual.example("public-site-setup", "ini"))
-    node = cluster.add("host1", ["--config", tmp_path / "node.conf", "--key-file", keys,
-                                 "--http", f"{HOSTS[0]}:4780"])  # fmt: skip
-    command = manual.example("public-site-token").replace("\\\n", "").partition("sudo aurora")[2]
-    made = harness.run(harness.AURORA, "--data", node.data, *shlex.split(command))
-    (token,) = re.findall(r"eyJ\S+", made)
-    start_haproxy(stack, tmp_path, re.sub(r".*server host[23].*\n", "", PUBLIC_SITE))
+    settings = [f"--{name}={value}" for name, value in node_settings().items()]
+    node = cluster.add("host1", [*settings, "--key-file", keys])
+    token = harness.aurora("token", "new", "--data", node.data, *narrow_permissions()).strip()
+    start_public_site(stack, tmp_path, node.http)
     for first in range(0, PAGES_PER_SURVIVOR, 250):
         pages = [connect(stack, number).sock for number in range(first, first + 250)]
         for page in pages:
@@ -161,7 +153,7 @@ def test_only_harmless_posts_are_repeated(stack: contextlib.ExitStack, tmp_path:
             self.close_connection = True
 
     start_backends(stack, NeverResponds)
-    start_haproxy(stack, tmp_path, PUBLIC_SITE)
+    start_public_site(stack, tmp_path, f"{HOSTS[0]}:4780")
     for path in ("/dev/heartbeat", "/v1/ask"):
         connection = connect(stack, 0)
         connection.request("POST", path)

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Follows the guides to a public site and to migrating, on three hosts behind one-to-one NAT.
+"""Sets up a public site by hand, and migrates to it, on three hosts behind one-to-one NAT.
 
+The tests follow both today's manual and that of 1.9.0, whose sites must work with today's nodes.
 Two visitors have their own network namespaces, with routes to those hosts but not to each other.
 """
 
@@ -9,6 +10,7 @@ import gzip
 import json
 import os
 import re
+import shutil
 import socket
 import sys
 from pathlib import Path
@@ -19,15 +21,17 @@ import manual
 import npm
 import operator_hosts
 import pages
+import site_config
 from certificates import Authority
 from dialogue import Program
 from harness import run, wait_until
 from hosts import ROOT, connected_hosts
-from site_config import with_own_values
+from releases import RELEASES
+from site_templates import TEMPLATES
 
 pytestmark = [
     pytest.mark.extended("needs root and a browser"),
-    pytest.mark.release_check("boots three machines, and starts a browser five times"),
+    pytest.mark.release_check("boots six machines, and starts a browser ten times"),
     pytest.mark.skipif(os.geteuid() != 0, reason="only root can make namespaces"),
 ]
 
@@ -52,6 +56,20 @@ udp.connect((sys.argv[1], 3478))
 udp.send(bytes([0, 1, 0, 0]) + {STUN_COOKIE} + bytes(12))
 print(udp.recv(1500).hex())
 """
+
+
+def released_examples(version):
+    if not (ROOT / ".git").exists():
+        pytest.skip("the released guides come from the git history, and this tree has none")
+    (commit,) = (release.commit for release in RELEASES if release.version == version)
+    guides = (f"{commit}:docs/start/{name}.md" for name in ("public-site", "migrating"))
+    return manual.parse(run("git", "show", *guides, cwd=ROOT))
+
+
+def with_own_values(commands, name):
+    values = f"name={name}.example.net private=10.0.0.{name[-1]} public={PUBLIC[name]}"
+    commands = re.sub(".*secret=SECRET", f"{values} secret={'5a' * 32}", commands)
+    return re.sub("(?m)^templates=.*", "templates=/var/templates", commands)
 
 
 def put_behind_nat(host):
@@ -94,7 +112,8 @@ class Visitor:
 
     def register(self, token, peer_id, archetype):
         body = {"peer_id": peer_id, "archetypes": [archetype], "address": self.address, "port": 1}
-        return self.request(f"/dev/access_token={token}/register", body=body)[0]
+        base = f"/dev/access_token={token}" if token else "/dev"
+        return self.request(f"{base}/register", body=body)[0]
 
     def run_python(self, token):
         program = manual.example("migration-python", "python").replace("TOKEN", token)
@@ -109,8 +128,9 @@ class Visitor:
 class Deployment:
     """What the guide expects before it starts: a cluster, names and a certificate."""
 
-    def __init__(self, folder, stack):
-        self.folder = folder
+    def __init__(self, folder, stack, version):
+        self.folder, self.is_current = folder, version == "today"
+        self.released = [] if self.is_current else released_examples(version)
         machines = stack.enter_context(connected_hosts(folder, 5))
         self.hosts = machines[:3]
         authority = Authority(folder / "ca")
@@ -123,6 +143,7 @@ class Deployment:
             host.install_like_the_packages()
             operator_hosts.prepare(host)
             operator_hosts.add_coturn(host)
+            shutil.copytree(TEMPLATES, host.folder / "var/templates")
             # As on many Debian hosts, the host's own name resolves to a loopback address.
             operator_hosts.write(host.folder / "etc/hosts", "127.0.0.1 localhost\n"
                                  f"127.0.1.1 {host.name}.example.net {host.name}\n")  # fmt: skip
@@ -136,8 +157,13 @@ class Deployment:
             host.sh(self.hosts[0].sh("aurora invite --bind 10.0.0.1 --cluster-network"))
         self.terminals = {host.name: operator_hosts.log_in(host, stack) for host in self.hosts}
 
+    def blocks(self, name):
+        if self.is_current:
+            return manual.blocks(name)
+        return [block for block in self.released if block.name == name]
+
     def new_token(self, example="public-site-token"):
-        command = manual.example(example, "sh").strip()
+        command = self.blocks(example)[0].text.strip()
         return self.terminals["host1"].run(f"{command} 2>/dev/null").strip()
 
     def wait_ready(self):
@@ -161,7 +187,9 @@ class Deployment:
     @contextlib.contextmanager
     def site(self, example, token):
         """Serves the example's page to both visitors."""
-        html = manual.example(example, "html").replace("TOKEN", token)
+        html = self.blocks(example)[0].text.replace("TOKEN", token)
+        if self.is_current and example == site_config.PAGE:
+            html = site_config.page("")
         (self.folder / "index.html").write_text(html)
         with contextlib.ExitStack() as stack:
             for visitor in self.visitors:
@@ -170,19 +198,19 @@ class Deployment:
             yield
 
 
-@pytest.fixture(scope="module", name="deployment")
-def configured_deployment(tmp_path_factory):
+@pytest.fixture(scope="module", name="deployment", params=["today", "1.9.0"])
+def configured_deployment(tmp_path_factory, request):
     with contextlib.ExitStack() as stack:
-        deployment = Deployment(tmp_path_factory.mktemp("public-site"), stack)
-        for block in manual.blocks("public-site-setup"):
+        deployment = Deployment(tmp_path_factory.mktemp("public-site"), stack, request.param)
+        for block in deployment.blocks("public-site-setup"):
             names, commands = operator_hosts.commands_of(block.language, block.text)
             for name in names:
-                deployment.terminals[name].run(with_own_values(commands, int(name[-1])))
+                deployment.terminals[name].run(with_own_values(commands, name))
         deployment.wait_ready()
         yield deployment
 
 
-def test_every_node_is_reachable_by_the_proxies_and_requires_a_token(deployment):
+def test_every_node_requires_a_token_in_the_private_network(deployment):
     for number in (1, 2, 3):
         curl = f"curl -so /dev/null -w '%{{http_code}}' 10.0.0.{number}:4780/discover"
         assert deployment.hosts[0].sh(curl) == "401", number
@@ -193,17 +221,20 @@ def test_every_host_serves_stun_and_turn_at_its_public_address(deployment):
     mapped = bytes(a ^ b for a, b in zip(socket.inet_aton(visitor.address), STUN_COOKIE))
     servers = visitor.request("/v1/ice", token)[1]
     for name, public in PUBLIC.items():
-        assert f"stun:{public}:3478" in servers and f"turn:{name}.example.net:3479" in servers
+        relay = f"{name}.example.net" if deployment.is_current else public
+        assert f"stun:{public}:3478" in servers and f"turn:{relay}:3479" in servers
         assert mapped.hex() in run(*visitor.prefix, sys.executable, "-c", STUN_CLIENT, public)
 
 
-@pytest.mark.parametrize("action", ["restart coturn", "restart nftables", "reload nftables"])
+@pytest.mark.parametrize("action", ["restart aurora-turn", "restart nftables", "reload nftables"])
 def test_coturn_never_stays_without_its_firewall_rules(deployment, action):
+    if not deployment.is_current:
+        pytest.skip("that guide has no firewall rules")
     host = deployment.hosts[2]
-    host.sh(f"systemctl start nftables; nft delete table inet aurora_relay; systemctl {action}")
-    wait_until(lambda: "aurora_relay" in host.sh("nft list tables"), TIMEOUT_S, "they are loaded")
-    wait_until(lambda: host.sh("systemctl is-active coturn || true") == "active\n", TIMEOUT_S,
-               "coturn runs")  # fmt: skip
+    host.sh(f"systemctl start nftables; nft delete table inet aurora_public; systemctl {action}")
+    wait_until(lambda: "aurora_public" in host.sh("nft list tables"), TIMEOUT_S, "they are loaded")
+    wait_until(lambda: host.sh("systemctl is-active aurora-turn || true") == "active\n",
+               TIMEOUT_S, "coturn runs")  # fmt: skip
 
 
 def test_lists_and_the_library_are_compressed(deployment):
@@ -218,8 +249,11 @@ def test_visitor_can_do_only_what_the_guide_lists(deployment):
     token, (visitor, stranger) = deployment.new_token(), deployment.visitors
     worker = deployment.new_token("migration-python")
     visitor.run_python(worker)
+    if deployment.is_current:
+        token = ""  # HAProxy adds it
     for path in ("/dev/discover", "/v1/ice"):
-        assert [visitor.request(path, one)[0] for one in ("", token)] == [401, 200], path
+        assert [visitor.request(path, one)[0] for one in ("", token, "wrong")] == [
+            401 if token else 200, 200, 401], path  # fmt: skip
     for path in ("/v1/members", "/metrics"):
         assert visitor.request(path, token)[0] == 403, path
     assert visitor.request("/v1/catalog/services", worker)[0] == 404
@@ -284,17 +318,20 @@ def test_two_strangers_exchange_greetings_and_outlive_a_host(deployment):
         peers = json.loads(first.request("/discover?archetype=browser", token)[1])["peers"]
         return {peer["peer_id"]: peer["address"] for peer in peers}
 
-    def home_of(peer_id):
+    def home_of(peer_id, host):
         curl = f"curl -sH 'X-Api-Key: {token}' 127.0.0.1:4780/v1/peers/{peer_id}"
-        return json.loads(deployment.hosts[1].sh(curl)).get("home")
+        return json.loads(host.sh(curl)).get("home")
 
     with deployment.site("public-site-page", token):
         with first.open_page(SITES[0]) as one, second.open_page(SITES[1]) as other:
             ids = {window.says(r"hello from (visitor-\S+)", TIMEOUT_S) for window in (one, other)}
             assert [listed()[peer_id] for peer_id in ids] == ["browser", "browser"]
-            assert "host1" in set(map(home_of, ids)), "choose other addresses for the visitors"
-            with deployment.disconnected(deployment.hosts[0]):
-                wait_until(lambda: set(map(home_of, ids)) <= {"host2", "host3"}, TIMEOUT_S,
+            home = home_of(min(ids), deployment.hosts[0])
+            dead, *others = sorted(deployment.hosts, key=lambda host: host.name != home)
+            assert dead.name == home
+            names = {host.name for host in others}
+            with deployment.disconnected(dead):
+                wait_until(lambda: {home_of(each, others[0]) for each in ids} <= names, TIMEOUT_S,
                            ("both pages are registered at the others", one.lines))  # fmt: skip
             one.ends()
             other.ends()

@@ -121,7 +121,7 @@ class Site:
         def is_healthy(server: Server) -> bool:
             text = server.run("sh", "-c", 'curl -s --noproxy "*" "$@" || true', "-",
                               "-H", f"X-Api-Key: {self.token}", "-H", "X-Real-IP: 198.51.100.1",
-                              f"{server.private}:4780/v1/peers?archetype=turn&health=healthy")
+                              "127.0.0.1:4780/v1/peers?archetype=turn&health=healthy")
             return text.count('"peer_id"') == 2 * self.host_count and bool(self.relay_urls(server))
 
         wait_until(lambda: all(map(is_healthy, self.servers)), TIMEOUT_S, "all relays are listed")

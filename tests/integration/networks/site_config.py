@@ -1,8 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The configuration of a public site's hosts. Only this file knows that it comes from the guide.
-
-docs/test_public_site.py follows the same guide under systemd, which takes much longer.
-"""
+"""The configuration of a public site's hosts, from the templates of `aurora public`."""
 
 from __future__ import annotations
 
@@ -11,15 +8,13 @@ from pathlib import Path
 from typing import NamedTuple
 
 import manual
-from harness import run
-from operator_hosts import commands_of
+from harness import secret_file
+from site_templates import haproxy, render, replaced
 
-SETUP = "public-site-setup"
+PAGE = "public-site-page"
 TURN_USER = "turnserver"
-# Of the guide's commands, only those that write files are run.
-PREAMBLE = """sudo() { case $1 in tee | mkdir | install) "$@" ;; esac; }
-aurora() { :; }
-"""
+TURN_SECRET = "5a" * 32
+RELAY_BYTES_PER_S = 2_500_000  # the default of --relay-limit
 
 
 class Files(NamedTuple):
@@ -30,39 +25,38 @@ class Files(NamedTuple):
     certificate: Path  # for the caller to write
 
 
-def with_own_values(commands: str, number: int) -> str:
-    values = f"name=host{number}.example.net private=10.0.0.{number} public=203.0.113.{number}"
-    return re.sub("(?m)^name=.*", f"{values} secret={'5a' * 32}", commands)
-
-
 def write_files(folder: Path, number: int, host_count: int) -> Files:
-    """Writes one host's files into the folder, which stands for /etc."""
+    """Writes one host's files. Its node gossips in the private network, and pages bring a token."""
     files = Files(*(folder / name for name in (
-        "aurora/node.conf", "turnserver.conf", "haproxy/haproxy.cfg", "aurora-relay.nft",
-        "ssl/private/aurora.pem")))  # fmt: skip
-    for file in files:
-        file.parent.mkdir(parents=True, exist_ok=True)
-    # Debian's files, without their logs and paths.
-    files.coturn.write_text("no-rfc5780\n")
-    files.haproxy.write_text("defaults\n mode http\n timeout connect 5s\n"
-                             " timeout client 50s\n timeout server 50s\n")  # fmt: skip
-    script = "\n".join(commands_of(block.language, block.text)[1] for block in manual.blocks(SETUP))
-    script = re.sub(rf".*server host[{host_count + 1}-9].*\n", "", with_own_values(script, number))
-    run("sh", "-ec", PREAMBLE + script.replace("/etc/", f"{folder}/").replace("-o aurora ", ""))
+        "node.conf", "turnserver.conf", "haproxy.cfg", "relay.nft", "site.pem")))  # fmt: skip
+    values = {
+        "NAME": "discovery.example.net", "HOST": f"host{number}.example.net", "ORIGIN": "*",
+        "PRIVATE_IP": f"10.0.0.{number}", "PUBLIC_IP": f"203.0.113.{number}", "STATE": folder,
+        "HOST_IPS": ", ".join(f"203.0.113.{index + 1}" for index in range(host_count)),
+        "TURN_USER": TURN_USER, "TURN_SECRET": TURN_SECRET, "RELAY_BYTES_PER_S": RELAY_BYTES_PER_S,
+    }  # fmt: skip
+    files.node.write_text(replaced(r"(?m)^(bind|advertise) .*", "", render("node.conf", **values)))
+    for file in (files.coturn, files.firewall):
+        file.write_text(render(file.name, **values))
+    files.haproxy.write_text(haproxy(folder))
+    secret_file(folder / "turn-secret", TURN_SECRET)
     return files
 
 
 def open_ports() -> list[tuple[str, str]]:
     """Returns what the provider's firewall admits, such as ("udp", "49152-65535")."""
-    rows = re.findall(r"[|;] (\d+(?: to \d+)?), ([^|;]*)", manual.page(SETUP))
+    rows = re.findall(r"[|;] (\d+(?: to \d+)?), ([^|;]*)", manual.page(PAGE))
     return [(protocol.lower(), ports.replace(" to ", "-"))
             for ports, text in rows for protocol in re.findall("TCP|UDP", text)]  # fmt: skip
 
 
 def promised_calls() -> int:
-    (count,) = re.findall(r"one address gets (\d+) relayed calls", manual.page(SETUP))
+    text = (manual.DOCS / "reference/relays.md").read_text()
+    (count,) = re.findall(r"(\d+) relayed calls for one address", text)
     return int(count)
 
 
 def page(token: str) -> str:
-    return manual.example("public-site-page").replace("TOKEN", token)
+    """Returns the guide's page, with the endpoints of three hosts."""
+    options = f"{manual.example('public-site-endpoints')} apiKey: '{token}' || undefined,"
+    return replaced("endpoints: .*", options, manual.example(PAGE))

@@ -87,9 +87,9 @@ def test_relay_offers_neither_tcp_nor_ipv6(site: Site) -> None:
 
 def test_loading_the_firewall_again_changes_no_rule(site: Site) -> None:
     server = site.servers[0]
-    before = server.run("nft", "list", "ruleset")
+    before = server.run("nft", "-s", "list", "ruleset")
     server.run("nft", "-f", server.files.firewall)
-    assert "table ip provider" in before and server.run("nft", "list", "ruleset") == before
+    assert "table ip provider" in before and server.run("nft", "-s", "list", "ruleset") == before
 
 
 @pytest.mark.release_check("makes hundreds of allocations")
