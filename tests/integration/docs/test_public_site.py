@@ -210,10 +210,10 @@ def configured_deployment(tmp_path_factory, request):
         yield deployment
 
 
-def test_every_node_requires_a_token_in_the_private_network(deployment):
-    for number in (1, 2, 3):
-        curl = f"curl -so /dev/null -w '%{{http_code}}' 10.0.0.{number}:4780/discover"
-        assert deployment.hosts[0].sh(curl) == "401", number
+def test_every_node_is_reachable_by_its_proxies_and_requires_a_token(deployment):
+    for number, host in enumerate(deployment.hosts, 1):
+        address = "127.0.0.1" if deployment.is_current else f"10.0.0.{number}"
+        assert host.sh(f"curl -so /dev/null -w '%{{http_code}}' {address}:4780/discover") == "401"
 
 
 def test_every_host_serves_stun_and_turn_at_its_public_address(deployment):
