@@ -43,8 +43,8 @@ probe_relay() { # URL ICE_RESPONSE
     read -r address _ < <(getent ahostsv4 "$server") || { echo "no A record" && return 1; }
     mapfile -t login < <(jq -r '.ice_servers[] | select(.username) | .username, .credential' \
         <<<"$2")
-    output=$(timeout 20 turnutils_uclient "${flags[@]}" -y -c -n 3 -u "${login[0]-}" \
-        -w "${login[1]-}" -p "$port" "$address" 2>&1) || true
+    output=$(timeout $((10 + 10 * attempt)) turnutils_uclient "${flags[@]}" -y -c -n 3 \
+        -u "${login[0]-}" -w "${login[1]-}" -p "$port" "$address" 2>&1) || true
     echo "no data; open $protocol port $port, or repeat \`aurora public up\` on that host"
     [[ $output =~ tot_recv_msgs=[1-9] ]]
 }

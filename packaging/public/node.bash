@@ -70,17 +70,34 @@ node_start_after() { # COMMAND
     aurora status --wait >/dev/null
 }
 
+# If the node is stopped, the firewall's rules have the members that were last seen.
+node_has_other_members() {
+    local count
+    count=$(aurora members --json 2>/dev/null | jq -e .count) ||
+        { grep -qs 'daddr {.*,' "$CONFIG/relay.nft"; return; }
+    ((count > 1))
+}
+
+# Otherwise, the cluster would report these services as missing. The node refuses to retire one that
+# still has a peer.
+node_retire_services() {
+    local service
+    systemctl -q is-active aurora && aurora status --wait || return 0
+    for service in site stun turn; do aurora services --retire $service || true; done
+}
+
 # A member of a cluster keeps the settings that connect it to the others.
 node_restore() {
     local kept=''
     if grep -qsxF "$BLOCK_BEGIN" "$NODE_CONF"; then
-        if [[ $(aurora members --json 2>/dev/null | jq '.count > 1') == true ]]; then
+        if node_has_other_members; then
             kept=$(sed -n "/^$BLOCK_BEGIN\$/,/^$BLOCK_END\$/p" "$NODE_CONF" |
                 grep -E '^(bind|advertise|access) ')
             echo "The node stays in its cluster. Remove this host from the site's A records."
         fi
         node_write "$kept"
     fi
-    [[ ! -e $CONFIG/settings || ! -d /run/systemd/system ]] ||
-        unit_control try-restart aurora || true
+    [[ -e $CONFIG/settings && -d /run/systemd/system ]] || return 0
+    unit_control try-restart aurora || true
+    node_retire_services >/dev/null 2>&1
 }

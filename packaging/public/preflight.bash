@@ -52,9 +52,7 @@ require_suitable_node() {
             fail "$NODE_CONF sets $option, which this command manages. Remove that line, and" \
                 "restart the node"
     done
-    # An earlier run may have written the settings that keep the node from starting.
-    systemctl start aurora || { servers_remove && node_restore && unit_control start aurora; } ||
-        exit 3
+    unit_control start aurora
     request -o /dev/null http://127.0.0.1:4780/health ||
         fail "the node does not serve HTTP at 127.0.0.1:4780. Add that address to \`http\` in" \
             "$NODE_CONF, and restart the node"

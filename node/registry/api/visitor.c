@@ -163,6 +163,21 @@ static bool has_traefik_archetype(const struct peer_description *peer)
     return false;
 }
 
+/* `aurora public` reports its check as the health of the static service site-HOST. A visitor's peer
+ * of the same archetype would turn the critical problem "down" into the warning "degraded". */
+static bool poses_as_site(const struct api *api, const struct peer_description *peer)
+{
+    const char *url = api->options.http_url, *slash = url != NULL ? strrchr(url, '/') : NULL;
+    char id[PEER_ID_MAX_BYTES + 1];
+
+    for (size_t i = 0; slash != NULL && i < peer->archetype_count; i++)
+        if (span_equal(peer->archetypes[i], span_of_text("site"))) {
+            (void)snprintf(id, sizeof id, "site-%s", slash + 1);
+            return view_is_static_service(&api->view, span_of_text(id));
+        }
+    return false;
+}
+
 bool visitor_check_registration(struct api *api, struct http_exchange *exchange,
                                 const struct caller *caller,
                                 const struct gossip_registration *registration)
@@ -189,6 +204,7 @@ bool visitor_check_registration(struct api *api, struct http_exchange *exchange,
          "register more than 512 bytes of metadata"},
         {has_traefik_label(peer), "metadata.labels", "register traefik.* labels"},
         {has_traefik_archetype(peer), "archetypes", "register traefik.* archetypes"},
+        {poses_as_site(api, peer), "archetypes", "register site, which `aurora public` uses"},
     };
     for (size_t i = 0; i < sizeof rules / sizeof *rules; i++)
         if (!visitor_check_unused(api, exchange, caller, rules[i].is_used, rules[i].field,

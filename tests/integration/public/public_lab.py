@@ -59,6 +59,9 @@ class PublicHost(Host):
             (etc / name).write_text(Path("/etc", name).read_text())
         (etc / "host.conf").write_text("multi on\n")
         os.link(lab.records, etc / "hosts")
+        sudo = self.folder / "run/bin/sudo"  # the machine lacks the real one's configuration
+        sudo.write_text('#!/bin/sh\nexec "$@"\n')
+        sudo.chmod(0o755)
 
     def public(self, words: str, status: int = 0) -> str:
         """Returns both the output and the errors of `aurora public`."""
@@ -73,9 +76,9 @@ class PublicHost(Host):
                        "sort /sys/fs/cgroup/system.slice/$unit.service/cgroup.procs; done")
 
     @contextlib.contextmanager
-    def closed(self, ports: str) -> Iterator[None]:
+    def closed(self, ports: str, verdict: str = "reject") -> Iterator[None]:
         """Makes the provider reject the packets that match an nftables expression."""
-        self.gateway.nft(f"add rule ip cloud closed {ports} reject")
+        self.gateway.nft(f"add rule ip cloud closed {ports} {verdict}")
         try:
             yield
         finally:

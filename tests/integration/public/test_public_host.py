@@ -53,11 +53,11 @@ def age_certificate_and_token(lab: Lab, host: PublicHost) -> None:
 def failure_is_reported_until_renewal(lab: Lab, host: PublicHost) -> None:
     age_certificate_and_token(lab, host)
     assert "FAILED  certificate: expires within 14 days" in host.public("check", 8)
-    assert lab.register("impostor", "site") == 200
-    assert lab.register(f"site-{NAME}", "site") != 200
+    assert lab.register("impostor", "site") == 403
+    assert lab.register(f"site-{NAME}", "browser") != 200
     assert lab.request("/public-health") == (503, "")
-    wait_until(lambda: re.search("critical.*site.*14 days", host.sh("aurora problems || true")),
-               20, "the failure is a problem")  # fmt: skip
+    wait_until(lambda: re.search("(?s)critical: service.*14 days", host.sh("aurora problems || true")),
+               TIMEOUT_S, "the failure is a problem")  # fmt: skip
 
     token = host.sh(f"cat {STATE}/token")
     print(host.sh("systemctl start aurora-public || journalctl -u aurora-public"))

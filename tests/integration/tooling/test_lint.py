@@ -118,6 +118,12 @@ def test_findings_in_imported_old_files_are_not_reported(repository):
     assert lint(repository)[1] == "lint: 0 findings in 1 C, 1 JavaScript and 1 Python files\n"
 
 
+def test_sourced_shell_files_are_checked(repository):
+    write(repository, {"a/main.bash": "source part.bash\n", "a/part.bash": "rm $1\n"})
+
+    assert "SC2086" in lint(repository)[0]["a/part.bash"]
+
+
 def test_a_file_that_does_not_parse_is_a_finding(repository):
     write(repository, {"a.c": '#include "missing.h"\n', "tests/a.js": "(\n", "tests/a.py": "(\n"})
 

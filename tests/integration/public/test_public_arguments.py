@@ -1,0 +1,39 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`aurora public` accepts no value that would be more than text in a generated file."""
+
+from __future__ import annotations
+
+import pytest
+
+from harness import AURORA, run
+from hosts import ROOT
+
+# Only the validation is loaded, so that even a fault in it cannot make this machine public.
+VALIDATE = 'fail_usage() { echo "$*" >&2; exit 1; }; source "$0"; settings_take "$@"'
+GOOD = ["name=P2P.example.net", "host=one.example.net", "origin=https://a.net, http://[::1]:5173",
+        "acme=https://ca.example.org:14000/dir", "relay-limit=5"]  # fmt: skip
+
+
+def validate(option: str, status: int) -> str:
+    settings = ROOT / "packaging/public/settings.bash"
+    return str(run("bash", "-euc", VALIDATE, settings, option, status=status))
+
+
+@pytest.mark.parametrize("option", GOOD)
+def test_special_characters_are_rejected(option: str) -> None:
+    validate(option, 0)
+    for special in "\n \"'$`#%@\\;{&":
+        assert "is not valid; expected" in validate(f"{option}{special}1", 1)
+
+
+@pytest.mark.parametrize("permission", ["admin", "read admin", "register:turn", "register:stun/a"])
+def test_visitors_cannot_get_an_operators_permission(permission: str) -> None:
+    assert validate(f"can={permission}", 1).startswith("--can: ")
+
+
+@pytest.mark.parametrize("words, error", [
+    ("start", "unknown action"), ("invite", "missing"), ("check now", "unexpected argument"),
+    ("check --can read", "belongs to"), ("check --json", "no JSON"),
+])  # fmt: skip
+def test_wrong_command_lines_are_explained(words: str, error: str) -> None:
+    assert error in run(AURORA, "public", *words.split(), status=1)
