@@ -65,8 +65,8 @@ require_no_private_peers() {
     [[ ! -e $STATE/token.for ]] || return 0
     aurora status --wait >/dev/null
     peers=$(aurora peers --json | jq -r '[.peers[]
-        | select(.static and (.archetypes - ["stun", "turn", "turn-tls"] == []
-            or .peer_id == "site-" + .address) | not) | .peer_id | @json][:5] | join(", ")')
+        | select(any(.archetypes[]; IN("stun", "turn")) or .peer_id == "site-" + .address | not)
+        | .peer_id | @json][:5] | join(", ")')
     [[ ! $peers ]] ||
         fail "this cluster has private peers, such as $peers, and anybody could read their" \
             "addresses and metadata. Use another cluster or --require-token, or add" \

@@ -39,7 +39,7 @@ servers_remove() {
             unit_control stop "$each" || exit 3
             systemctl reset-failed "$each" 2>/dev/null || true
         fi
-        systemctl -q --no-reload disable "$each"
+        systemctl -q disable "$each"
         rm "$UNITS/$each"
     done
     [[ ! -d /run/systemd/system ]] || systemctl daemon-reload
@@ -65,7 +65,7 @@ relay_start() {
         unit_control stop aurora-turn
     unit_control start aurora-turn
     firewall_apply
-    systemctl -q --no-reload enable aurora-turn
+    systemctl -q enable aurora-turn
 }
 
 # --- HAProxy ---
@@ -103,7 +103,7 @@ edge_start() {
     else
         edge_run haproxy-http.cfg haproxy-https.cfg
     fi
-    systemctl -q --no-reload enable aurora-edge
+    systemctl -q enable aurora-edge
 }
 
 # Leaves port 443 as it is: open on a running site, and otherwise closed.

@@ -58,6 +58,8 @@ settings_take() { # OPTION=VALUE...
 
 settings_require_complete() {
     [[ $name ]] || fail_usage "the site's DNS name is missing"
+    [[ " $can " == *' read '* ]] ||
+        fail_usage "add --can read, without which visitors get no STUN and TURN servers"
     [[ $agree_tos || $behind_proxy ]] ||
         fail_usage "add --agree-tos to accept the certificate authority's terms of service" \
             "(Let's Encrypt: https://letsencrypt.org/repository/)"

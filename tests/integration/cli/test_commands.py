@@ -202,6 +202,17 @@ def test_uninstall_runs_the_script_of_the_installation(tmp_path):
     assert output.split() == [str(tmp_path / "bin"), "--keep", "--yes"]
 
 
+@uses("public")
+def test_public_runs_the_script_of_the_installation(tmp_path):
+    """The real script needs root and an installed machine, as in public/test_public_host.py."""
+    for folder in ("bin", "lib/aurora/public"):
+        (tmp_path / folder).mkdir(parents=True)
+    (tmp_path / "lib/aurora/public/main.bash").write_text('echo "${@:2}"')
+    program = shutil.copy(AURORA, tmp_path / "bin")
+    output = harness.run(program, "public", "up", "a.test", "--can=read", env=harness.environment())
+    assert output == "up can=read -- a.test\n"
+
+
 @uses("containers")
 def test_containers(node):
     with mock_engine() as engine, contextlib.closing(Command(node, engine)):

@@ -26,12 +26,13 @@ COMMANDS = [
     "mcp", "invite", f"accept {INVITATION}", "join 10.0.0.2", "leave", "drain", "forget n",
     "health p unhealthy --token t", "maintenance p on --token t", "reset", "uninstall",
     "services", "weight p 5 --token t", "run -- sh -c 'sleep 4; exit 1'",
-    "containers --socket /run/no-engine.sock", "problems",
+    "containers --socket /run/no-engine.sock", "problems", "public check",
 ]  # fmt: skip
 MCP_INPUT = """{"jsonrpc": "2.0", "id": 1, "method": "initialize", "params": {}}
 {"jsonrpc": "2.0", "id": 2, "method": "tools/call", "params": {"name": "find_peers"}}"""
 USUAL_EXCEPTIONS = {
     "uninstall": "apt-get remove",
+    "public": "needs an installed node",
     "reset": "does not belong to a cluster",
     "mcp": r'"id":2,.*"(error":.*"message":"\w|isError":true)',
 }

@@ -15,8 +15,8 @@ from typing import Iterator
 import pytest
 
 from harness import wait_until
-from public_lab import NAME, REQUIREMENTS, STATE, UP, Lab, public_lab
 from internet import Machine
+from public_lab import NAME, REQUIREMENTS, STATE, UP, Lab, public_lab
 from rtc_peers import TIMEOUT_S
 from turn_client import TurnClient
 

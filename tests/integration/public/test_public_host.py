@@ -19,10 +19,13 @@ pytestmark = [pytest.mark.extended("needs root and browsers", minutes=2), *REQUI
 
 def mistakes_are_explained(host: PublicHost) -> None:
     assert "add --agree-tos" in host.public(f"up {NAME}", 1)
+    assert "add --can read" in host.public(f"{UP} --can send", 1)
     assert "has no A record" in host.public("up absent.example.net --agree-tos", 3)
     assert "not public yet" in host.public("check", 3)
+    host.sh("aurora register own-stun --archetype stun --port 3478")
     host.sh("aurora register payroll --archetype db --port 5432 --ttl 1h")
-    assert re.search('"payroll".*--publish-peers', host.public(UP, 3))
+    assert re.search('such as "payroll", and.*--publish-peers', host.public(UP, 3))
+    host.sh("aurora deregister own-stun")
     assert not (host.folder / "etc/aurora/public").exists()
 
 
