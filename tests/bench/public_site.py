@@ -31,7 +31,7 @@ FAILOVER = """balance source
     option httpchk GET /ready
     option redispatch 1
     timeout check 3s
-    default-server check inter 1s fall 2 tcp-ut 3s
+    default-server check inter 1s fall 2
 """
 
 
@@ -61,7 +61,7 @@ def proxy_config(folder: pathlib.Path, port: int, nodes: list[Node]) -> str:
     text = replaced(r"maxconn \d+", f"maxconn {PROXY_CONNECTIONS}", text)
     text = replaced(r"(?=http-request add-header X-Forwarded-For)",
                     "http-request set-src hdr(X-Visitor)\n    ", text)  # fmt: skip
-    servers = "".join(f"    server {node.name} {node.http}\n" for node in nodes)
+    servers = "".join(f"    server {node.name} {node.http} tcp-ut 3s\n" for node in nodes)
     text = replaced(r"server node .*", FAILOVER + servers, text)
     return f"global\n    nbthread 1\n    maxconn {PROXY_CONNECTIONS}\n{text}"
 

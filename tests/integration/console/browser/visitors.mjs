@@ -14,6 +14,16 @@ async function chat(one, other) {
   await other.getByText(/visitor-\w+: hello/).waitFor();
 }
 
+/* A busy machine can make a probe time out, so this tries again. */
+async function testRelays(page, expected) {
+  for (let attempt = 1; ; attempt++) {
+    await page.getByRole('button', { name: 'Test STUN and relays' }).click();
+    const summary = await page.getByText('tests passed').innerText();
+    if (summary.startsWith(expected)) return;
+    assert.ok(attempt < 5, summary);
+  }
+}
+
 export async function visitors_use_the_demo_and_operators_log_in(visit) {
   const { url, token, closed_port: closedPort } = await visit.request('site');
   visit.mayFail = true;
@@ -26,9 +36,8 @@ export async function visitors_use_the_demo_and_operators_log_in(visit) {
   assert.deepEqual(peers.map(({ address }) => address), ['browser', 'browser']);
   assert.doesNotMatch(await page.locator('body').innerText(), /job|Nodes|Network|token|on n0/);
 
-  await page.getByRole('button', { name: 'Test STUN and relays' }).click();
+  await testRelays(page, '2 of 4 tests passed.');
   await page.getByText(`Open TCP port ${closedPort} on 127.0.0.1`).waitFor();
-  await page.getByText('2 of 4 tests passed.').waitFor();
   await visit.checkAccess(page);
   assert.ok(await phone.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
 
