@@ -67,6 +67,28 @@ def test_failed_and_interrupted_runs_can_be_repeated_and_undone(lab: Lab) -> Non
     host.sh(f"aurora uninstall --purge --yes && test ! -e {STATE}")
 
 
+def test_the_users_own_haproxy_and_coturn_are_left_alone(lab: Lab) -> None:
+    host = lab.installed_host()
+    etc = host.folder / "etc"
+    (etc / "haproxy").mkdir()
+    (etc / "haproxy/haproxy.cfg").write_text("frontend own\n bind :8080\n")
+    (etc / "turnserver.conf").write_text("listening-port=3478\n")
+    for unit, command in (("haproxy", "haproxy -f /etc/haproxy"), ("coturn", "turnserver")):
+        (etc / f"systemd/system/{unit}.service").write_text(f"[Service]\nExecStart={command}\n")
+    host.sh("systemctl start haproxy coturn")
+    wait_until(lambda: host.sh("ss -Hlnu sport = 3478"), TIMEOUT_S, "coturn listens")
+    assert "UDP port 3478 is in use by turnserver" in host.public(UP, 3)
+
+    host.sh("echo listening-port=5000 >/etc/turnserver.conf; systemctl restart coturn")
+    state = ("systemctl show -p MainPID haproxy coturn; cat /etc/haproxy/* /etc/turnserver.conf; "
+             "nft list table inet own")  # fmt: skip
+    before = host.sh(f"nft add table inet own; {state}")
+    assert "MainPID=0" not in before
+    for words in (UP, "down"):
+        host.public(words)
+        assert host.sh(state) == before
+
+
 def test_relayed_traffic_is_capped_and_calls_outlast_the_excess(lab: Lab) -> None:
     host = lab.installed_host()
     host.public(f"{UP} --relay-limit 1")
