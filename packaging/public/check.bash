@@ -36,17 +36,19 @@ probe_websocket() {
 }
 
 probe_relay() { # URL ICE_RESPONSE
-    local server port flags=() protocol=UDP login address output
+    local server port flags=() protocol=UDP login address
     IFS=':?' read -r _ server port _ <<<"$1"
     [[ $1 != *transport=tcp ]] || flags=(-t) protocol=TCP
     [[ $1 != turns:* ]] || flags+=(-S)
     read -r address _ < <(getent ahostsv4 "$server") || { echo "no A record" && return 1; }
     mapfile -t login < <(jq -r '.ice_servers[] | select(.username) | .username, .credential' \
         <<<"$2")
-    output=$(timeout $((10 + 10 * attempt)) turnutils_uclient "${flags[@]}" -y -c -n 3 \
-        -u "${login[0]-}" -w "${login[1]-}" -p "$port" "$address" 2>&1) || true
     echo "no data; open $protocol port $port, or repeat \`aurora public up\` on that host"
-    [[ $output =~ tot_recv_msgs=[1-9] ]]
+    # One packet is proof enough. The client would wait ten more seconds for any that it misses.
+    grep -q 'tot_recv_msgs=[1-9]' < <(exec timeout $((10 + 10 * attempt)) stdbuf -oL \
+        turnutils_uclient "${flags[@]}" -y -c -n 3 -u "${login[0]-}" -w "${login[1]-}" \
+        -p "$port" "$address" 2>&1 9>&-) || return
+    kill $! 2>/dev/null || true
 }
 
 # This host's relays count even if the node omits them as unhealthy. Those of the other hosts are
