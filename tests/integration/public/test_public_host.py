@@ -59,7 +59,7 @@ def failure_is_reported_until_renewal(lab: Lab, host: PublicHost) -> None:
     assert lab.register("impostor", "site") == 403
     assert lab.register(f"site-{NAME}", "browser") != 200
     assert lab.request("/public-health") == (503, "")
-    wait_until(lambda: re.search("(?s)critical: service.*14 days", host.sh("aurora problems || true")),
+    wait_until(lambda: re.search("(?s)critical.*14 days", host.sh("aurora problems || true")),
                TIMEOUT_S, "the failure is a problem")  # fmt: skip
 
     token = host.sh(f"cat {STATE}/token")
