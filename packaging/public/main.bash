@@ -8,6 +8,7 @@ set -euo pipefail
 shopt -s inherit_errexit
 shopt -u patsub_replacement 2>/dev/null || true
 umask 077
+trap 'exit 130' INT # apt-get may survive Ctrl-C, and Bash would then go on
 
 HERE=$(realpath "$(dirname "$0")") BIN=${1%/}
 CONFIG=/etc/aurora/public STATE=/var/lib/aurora-public RUN=/run/aurora-edge
