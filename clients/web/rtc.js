@@ -119,10 +119,9 @@ export class Call {
   #onChannelClose(channel) {
     if (!this.#channels.delete(channel)) return;
     this.#holders.delete(channel);
-    const { negotiation } = this, { connectionState, sctp } = negotiation.connection;
-    /* Firefox closes the channels of a broken connection without an `error` event. */
+    const { negotiation } = this, { connectionState } = negotiation.connection;
+    /* Firefox closes the channels of a failed connection without an `error` event. */
     if (connectionState === 'failed') channel.closeReason = negotiation.noPathError();
-    else if (sctp?.state === 'closed') channel.closeReason = droppedError(negotiation.peerId);
     const { closeReason } = channel;
     const end = () => negotiation.end(closeReason, closeReason ? END_UNKNOWN_SESSION : END_CLOSED);
     if ((this.#isClosing ? this.#channels : this.#holders).size === 0) {
