@@ -41,12 +41,14 @@ print_summary() {
         echo "Anybody can now list peers, pose as any service, and take over unprotected ones, as"
         echo "with the original service. --can narrows the permissions, which are: $can"
     else
-        echo "Anybody now has these permissions: $can"
+        echo "On this host, anybody now has these permissions: $can"
     fi
     echo "The relay sends at most $relay_limit Mbit/s, or $((relay_limit * 31 * 86400 / 8000)) GB" \
         "a month in the worst case (--relay-limit)."
-    [[ $host == "$name" ]] ||
-        echo "Options apply to this host only. Give $name an A record for $public_ip."
+    if [[ $host != "$name" ]]; then
+        echo "Repeat a changed option, such as --can, on every host: visitors can use any of them."
+        echo "Give $name an A record for $public_ip."
+    fi
     echo "Open in your firewall: TCP 80, 443 and 3479; UDP 3478, 3479 and 49152-65535"
     echo "Test from a browser:   https://$name/demo"
     echo "For uptime monitors:   https://$host/public-health"
