@@ -4,7 +4,7 @@
 /* Browser types, or `any` in projects that do not include them. */
 type Browser<Name extends string> =
   typeof globalThis extends Record<Name, { prototype: infer Type }> ? Type : any;
-type PeerChannel = Browser<'RTCDataChannel'> & {
+export type PeerChannel = Browser<'RTCDataChannel'> & TransferMethods & {
   /** The channel's connection, to which either side can add audio or video. */
   connection: Browser<'RTCPeerConnection'>;
   /** After `close`: what broke the connection, or null if a program has closed the channel. */
@@ -27,7 +27,7 @@ export type AuroraErrorCode =
   | 'unreachable'
   /** No response arrived in time. */
   | 'timeout'
-  /** The response is larger than allowed. */
+  /** The response or transfer is larger than allowed. */
   | 'too-large'
   /** The response is not from an Aurora node. Usually, this means that the endpoint is wrong. */
   | 'nonsense'
@@ -54,6 +54,10 @@ export type AuroraErrorCode =
   | 'no-path'
   /** One side's WebRTC implementation has rejected an offer or an answer. */
   | 'negotiation-failed'
+  /** The other side has cancelled the transfer. */
+  | 'cancelled'
+  /** Rooms need WebCrypto, which a page has only with https:, or on localhost. */
+  | 'insecure-context'
   /** For jobs: no peer matches. */
   | 'nobody'
   /** For jobs: all matching peers were busy until the timeout. The job was not started. */
@@ -338,6 +342,9 @@ export interface ClientOptions {
    * is closed or left. If false, the peer stays listed until its lease expires.
    */
   leaveWithPage?: boolean;
+  /** Whether to tell the node if each outgoing call was direct, relayed or failed, and how long it
+   * took to connect. Reports contain no IDs or addresses. Default true. */
+  reportCalls?: boolean;
   /**
    * The nodes that must show a registration, deregistration or health report before the call
    * resolves. Default: the node's `--write-wait`. The call also succeeds if some nodes do not
@@ -447,6 +454,67 @@ export interface ConnectOptions {
   maxPacketLifeTime?: number;
   /** Cancels the attempt with `aborted`. It does not close an open channel. */
   signal?: Browser<'AbortSignal'>;
+}
+
+/** Transfers on a channel run one at a time in each direction, apart from its other messages. */
+export interface TransferMethods {
+  /**
+   * Sends bytes of any size. Waits until the other side calls receiveBytes(), and resolves once it
+   * has everything. Do not change `data` until then.
+   */
+  sendBytes(data: ArrayBuffer | ArrayBufferView | Browser<'Blob'>,
+            options?: SendBytesOptions): Promise<void>;
+  /** Resolves with the next transfer. Rejects if that one fails, or if the channel closes. */
+  receiveBytes(options?: ReceiveBytesOptions): Promise<Transfer>;
+}
+
+export interface Transfer {
+  data: ArrayBuffer;
+  /** The sender's description, or null. */
+  description: any;
+}
+
+export interface TransferProgress {
+  bytes: number;
+  totalBytes: number;
+  description: any;
+}
+
+export interface SendBytesOptions {
+  /** Up to 16 KiB of JSON for the receiver, such as a file's name or a tensor's shape. */
+  description?: unknown;
+  onProgress?: (progress: TransferProgress) => void;
+  /** Cancels the transfer with `aborted`. The receiver gets `cancelled`. */
+  signal?: Browser<'AbortSignal'>;
+}
+
+export interface ReceiveBytesOptions {
+  /** A larger transfer fails on both sides with `too-large`. Default 256 MiB. */
+  maxBytes?: number;
+  onProgress?: (progress: TransferProgress) => void;
+  /** Cancels the wait or the transfer with `aborted`. The sender gets `cancelled`. */
+  signal?: Browser<'AbortSignal'>;
+}
+
+export interface RoomEvents {
+  /** A channel to another member has opened. A new listener also gets the current members. */
+  join: { memberId: string; channel: PeerChannel };
+  /** That channel has closed. If the member is still in the room, it joins again with a new one. */
+  leave: { memberId: string; channel: PeerChannel };
+}
+
+export interface Room {
+  /** This member's ID, which is random for each joinRoom(). */
+  readonly memberId: string;
+  /** The open channel to each other member, by its ID. */
+  readonly members: ReadonlyMap<string, PeerChannel>;
+  /** Returns a function that removes the listener. */
+  on<Name extends keyof RoomEvents>(name: Name,
+                                    listener: (event: RoomEvents[Name]) => unknown): () => void;
+  off<Name extends keyof RoomEvents>(name: Name,
+                                     listener?: (event: RoomEvents[Name]) => unknown): void;
+  /** Resolves when sent data has arrived, and all channels have closed. */
+  leave(): Promise<void>;
 }
 
 export interface AskOptions {
@@ -668,6 +736,11 @@ export class DiscoveryClient extends Emitter<ClientEvents> {
          options?: { jobs?: number }): Promise<void>;
   /** Opens a direct WebRTC data channel to another peer. */
   connect(peerId: string, options?: ConnectOptions): Promise<PeerChannel>;
+  /**
+   * Joins the room with this secret name, and keeps one channel to each other member. Anybody who
+   * knows or guesses the name can join, so use `crypto.randomUUID()`. Registers no peer.
+   */
+  joinRoom(name: string): Promise<Room>;
   /**
    * Closes the client and all its connections, and removes the peer. If other programs or tabs
    * share the peer, only the last one to close removes it. Resolves when the peer has been removed,

@@ -35,6 +35,15 @@ const CHANNEL_LIMITS = /** @type {const} */ (['maxRetransmits', 'maxPacketLifeTi
  * @typedef {import('./signals.js').Signal} Signal
  * @typedef {ReturnType<typeof parseConnectOptions>} ConnectOptions
  *
+ * @typedef {{connection: RTCPeerConnection, connectMs: number, error?: undefined}
+ *   | {error: Error & {code?: string}}} Result of an outgoing call
+ *
+ * @typedef {object} Platform what a client's calls and those of its rooms have in common
+ * @property {import('./negotiation.js').Environment['timers']} timers
+ * @property {import('./negotiation.js').Environment['createConnection']} createConnection
+ * @property {() => Promise<any>} fetchServers
+ * @property {(result: Result) => unknown} [onResult]
+ *
  * @typedef {object} Request a pending connect()
  * @property {string} peerId
  * @property {ConnectOptions} options
@@ -84,6 +93,8 @@ export class Calls {
   #ended = new Set();
   /** @type {Set<Request>} */
   #requests = new Set();
+  /** Calls whose result has been passed on. @type {WeakSet<Call>} */
+  #reported = new WeakSet();
   /** @type {Promise<void> | null} */
   #closed = null;
   #onLastCallEnd = () => {};
@@ -93,7 +104,7 @@ export class Calls {
   /**
    * @param {Omit<import('./negotiation.js').Environment, 'servers'> & {hasWebRtc?: () => boolean,
    *   accepts: (peerId: string) => boolean, onChannel: (event: {peerId: string, channel: Channel,
-   *   connection: RTCPeerConnection}) => void}} options
+   *   connection: RTCPeerConnection}) => void} & Pick<Platform, 'onResult'>} options
    */
   constructor(options) {
     const servers = new IceServers(options.transport.fetchServers, options.timers);
@@ -166,7 +177,7 @@ export class Calls {
 
   /** @param {string} peerId @param {ConnectOptions} options @returns {Promise<Channel>} */
   connect(peerId, options) {
-    const { timeout, signal } = options;
+    const { timeout, signal } = options, startedAt = this.#environment.timers.now();
     return new Promise((resolve, reject) => {
       const forgetSignal = onAbort(signal, () => this.#scheduleUpdate());
       /** @type {Request} */
@@ -177,6 +188,7 @@ export class Calls {
           this.#requests.delete(request);
           request.timers.close();
           forgetSignal();
+          this.#report(request, result, startedAt);
           if (!(result instanceof Error)) return resolve(result);
           this.#release(request, result);
           return reject(result);
@@ -187,6 +199,18 @@ export class Calls {
       this.#requests.add(request);
       this.#scheduleUpdate();
     });
+  }
+
+  /** Only the caller reports a call, once, and not if it has cancelled it.
+   * @param {Request} request @param {Channel | (Error & {code?: string})} result
+   * @param {number} startedAt */
+  #report({ call }, result, startedAt) {
+    const { onResult, timers } = this.#environment;
+    if (!call?.negotiation.isCaller || this.#reported.has(call)) return;
+    if (result instanceof Error && result.code === 'aborted') return;
+    this.#reported.add(call);
+    onResult?.(result instanceof Error ? { error: result }
+      : { connection: result.connection, connectMs: Math.max(0, timers.now() - startedAt) });
   }
 
   /** Undoes what a connect() has started, unless another one needs it.

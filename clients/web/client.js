@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* client.js - DiscoveryClient, the complete client, with messages and WebRTC channels between
  * peers */
+import { reportCall } from './call_reports.js';
 import { Calls, parseConnectOptions } from './calls.js';
 import { AuroraError, invalid } from './error.js';
 import { refuseGenerator } from './events.js';
@@ -10,6 +11,7 @@ import { Inbox } from './inbox.js';
 import { whenPageIsCached } from './page.js';
 import { checkNames } from './query.js';
 import { Receiver } from './receiving.js';
+import { Rooms } from './rooms.js';
 import { msOf, onAbort, systemTimers, whenOnline, within } from './timers.js';
 import { Working } from './working.js';
 
@@ -25,16 +27,25 @@ const hasWebRtc = () => typeof RTCPeerConnection !== 'undefined';
 
 /** See aurora.d.ts for the options, events and methods. */
 export class DiscoveryClient extends Working {
+  #reportsCalls = true;
+  /** @type {import('./calls.js').Platform} */
+  #platform = {
+    timers: systemTimers,
+    createConnection: (configuration) => new RTCPeerConnection(configuration),
+    fetchServers: () => this.get('/v1/ice'),
+    onResult: (result) =>
+      this.#reportsCalls && reportCall(this.socket ?? this.nodes.ofGroups, result),
+  };
+  #rooms = new Rooms(this, this.#platform);
   #calls = new Calls({
+    ...this.#platform,
     transport: {
       ownId: () => this.peerId,
       send: (peerId, rtc) => this.#sendSignal(peerId, rtc),
       notify: (peerId, rtc) => this.tell(peerId, { rtc }),
-      fetchServers: () => this.get('/v1/ice'),
+      fetchServers: this.#platform.fetchServers,
     },
-    timers: systemTimers,
     hasWebRtc,
-    createConnection: (configuration) => new RTCPeerConnection(configuration),
     accepts: () => this.hears('connection'),
     onChannel: (event) => this.emit('connection', event),
   });
@@ -42,14 +53,21 @@ export class DiscoveryClient extends Working {
   #receiver;
   /** The lease token at close(). @type {string | null | undefined} */
   #lastToken;
-  #forget = whenOnline(() => this.#calls.onNetworkChange());
+  #forget = whenOnline(() => {
+    this.#calls.onNetworkChange();
+    for (const room of this.#rooms.all) room.onNetworkChange();
+  });
   /* This hook is older than those of the sockets, so the other peers can still be notified. */
-  #forgetPage = whenPageIsCached(() => this.#calls.abort());
+  #forgetPage = whenPageIsCached(() => {
+    this.#calls.abort();
+    for (const room of this.#rooms.all) room.onPageCached();
+  });
 
   constructor(given) {
     const isAddress = typeof given === 'string' || Array.isArray(given) || given instanceof URL;
     const options = isAddress ? { endpoints: given } : given ?? {};
     super(options);
+    this.#reportsCalls = options.reportCalls ?? true;
     const handled = new Handled();
     const open = async () => {
       /* A peer with a random id is never restarted, and needs to store nothing. */
@@ -100,7 +118,8 @@ export class DiscoveryClient extends Working {
   async end(stays) {
     this.#forget();
     /* The peer is removed meanwhile, because a page that is unloading cannot wait. */
-    const callsEnded = this.#calls.close().then(this.#forgetPage);
+    const callsEnded = Promise.all([this.#calls.close(), this.#rooms.close()])
+      .then(this.#forgetPage);
     this.#inbox.close();
     this.#receiver.close();
     if (this.#inbox.busy.size > 0) await within(ACKNOWLEDGE_MS, Promise.all(this.#inbox.busy));
@@ -204,5 +223,10 @@ export class DiscoveryClient extends Working {
     await Promise.race([cancelled, this.reach()]).finally(forgetSignal);
     if (peerId === this.peerId) throw invalid('peer_id', 'a client cannot connect to itself');
     return this.#calls.connect(peerId, options);
+  }
+
+  async joinRoom(name) {
+    if (!hasWebRtc()) throw new AuroraError('no-webrtc', 'RTCPeerConnection is not available');
+    return this.#rooms.join(name);
   }
 }

@@ -21,6 +21,8 @@ export class IceServers {
   #servers = [];
   /** Why the list has no TURN server. @type {string | undefined} */
   #problem;
+  /** The error in the last warning, until a request succeeds. @type {string | undefined} */
+  #warnedOf;
   #fetchedAt = -Infinity;
   #expiresAt = -Infinity;
   /** @type {Promise<void> | null} */
@@ -52,6 +54,7 @@ export class IceServers {
       const response = await this.#fetch();
       this.#servers = response.ice_servers ?? [];
       this.#problem = response.no_turn_because;
+      this.#warnedOf = undefined;
       this.#fetchedAt = this.#clock.now();
       this.#expiresAt = this.#fetchedAt + 1000 * (response.expires_in ?? Infinity);
     } catch (error) {
@@ -61,10 +64,20 @@ export class IceServers {
         this.#timers.set('retry', delayMs, () => this.#request(retryCount - 1, done));
         return;
       }
+      this.#warn(error);
     }
     this.#timers.clear('refresh');
     this.#refreshing = null;
     done();
+  }
+
+  /** Calls without servers work on a developer's network, so nothing else would show the fault.
+   * @param {Error & {code?: string}} error */
+  #warn({ code, message }) {
+    if (this.#servers.length > 0 || code === 'aborted' || message === this.#warnedOf) return;
+    this.#warnedOf = message;
+    console.warn('aurora: calls have no STUN or TURN servers, and may fail between networks, ' +
+      `because /v1/ice has failed: ${message}`);
   }
 
   get #relayHosts() {

@@ -4,6 +4,7 @@ import { AuroraError } from './error.js';
 import { Negotiation, droppedError } from './negotiation.js';
 import { END_CLOSED, END_UNKNOWN_SESSION } from './signals.js';
 import { NamedTimers } from './timers.js';
+import { Transfers } from './transfers.js';
 
 /* A call outlives its last channel by this time, because a browser opens a channel before the other
  * side knows of it. With media, it must end soon, because applications wait for the tracks' end. */
@@ -14,8 +15,8 @@ const STALLED_MS = 10000;
 const PROGRESS_CHECK_MS = 500;
 
 /**
- * @typedef {RTCDataChannel & {connection: RTCPeerConnection, closeReason: AuroraError | null}}
- *   Channel
+ * @typedef {RTCDataChannel & import('./aurora.js').TransferMethods
+ *   & {connection: RTCPeerConnection, closeReason: AuroraError | null}} Channel
  * @typedef {{onChange: (call: Call) => void, onChannel: (channel: Channel) => void}} Listeners
  */
 
@@ -27,7 +28,8 @@ export class Call {
   /** The channels that keep the call. Those that the application creates on the connection do not,
    * since it hangs up by closing the one from connect(). @type {Set<RTCDataChannel>} */
   #holders = new Set();
-  #isAttached = false;
+  /** Null until there is a connection. @type {Transfers} */
+  #transfers = /** @type {any} */ (null);
   #isClosing = false;
   #listeners;
   #timers;
@@ -50,7 +52,8 @@ export class Call {
       this.#timers.close();
       for (const channel of this.#channels) channel.closeReason ??= error;
       this.#channels.clear();
-    } else if (connection && !this.#isAttached) this.#attach(connection);
+      this.#transfers?.abort(error);
+    } else if (connection && !this.#transfers) this.#attach(connection);
     this.#listeners.onChange(this);
   }
 
@@ -58,13 +61,17 @@ export class Call {
    * close it. So this wraps those two methods. @param {RTCPeerConnection} connection */
   #attach(connection) {
     const { createDataChannel, close } = connection;
-    this.#isAttached = true;
+    this.#transfers = new Transfers(this.negotiation, createDataChannel.bind(connection));
     connection.createDataChannel = (...given) =>
       this.#track(createDataChannel.apply(connection, given));
     connection.close = () => {
       close.call(connection);
       this.negotiation.end(null, END_CLOSED);
     };
+    /* This listener comes first, so that the application's own ones get no transfer channel. */
+    connection.addEventListener('datachannel', (event) => {
+      if (this.#transfers.accept(event.channel)) event.stopImmediatePropagation();
+    });
     connection.ondatachannel = ({ channel }) => {
       this.#holdFor(channel);
       this.#track(channel, this.#listeners.onChannel);
@@ -88,8 +95,9 @@ export class Call {
   /** @param {RTCDataChannel} plain @param {(channel: Channel) => void} [onOpen] */
   #track(plain, onOpen) {
     const { connection, peerId } = this.negotiation;
-    /** @type {Channel} */
-    const channel = Object.assign(plain, { connection, closeReason: null });
+    const channel = /** @type {Channel} */ (plain);
+    Object.assign(channel, { connection, closeReason: null });
+    this.#transfers.addMethods(channel);
     const opened = () => {
       this.isEstablished = true;
       this.#listeners.onChange(this);
@@ -123,6 +131,7 @@ export class Call {
     /* Firefox closes the channels of a failed connection without an `error` event. */
     if (connectionState === 'failed') channel.closeReason = negotiation.noPathError();
     const { closeReason } = channel;
+    this.#transfers.close(channel);
     const end = () => negotiation.end(closeReason, closeReason ? END_UNKNOWN_SESSION : END_CLOSED);
     if ((this.#isClosing ? this.#channels : this.#holders).size === 0) {
       if (this.#isClosing || closeReason || this.#channels.size > 0) end();
@@ -139,7 +148,7 @@ export class Call {
   /** False if a new channel might not work, because the call is not ready or is about to end. */
   get acceptsChannel() {
     const { state, isCaller, peerSendsRounds } = this.negotiation;
-    if (!this.isEstablished) return isCaller && this.#isAttached;
+    if (!this.isEstablished) return isCaller && this.#transfers !== null;
     /* An older client ends the call with its last channel. An application that has added to the
      * connection expects a new one after it has hung up. */
     const lingers = peerSendsRounds && this.#transceivers.length === 0

@@ -99,6 +99,8 @@ export class Socket {
   isOpen = true;
   /** True if the node is shutting down, and ignores new jobs. */
   isLeaving = false;
+  /** True once the node has announced that it counts calls. */
+  acceptsCallReports = false;
   /** The access token with which the socket was opened. @type {string | null | undefined} */
   apiKey;
   #web;
@@ -281,6 +283,7 @@ export class Socket {
   /** @param {Record<string, any>} words */
   #understood({ type, ...said }) {
     if (typeof type !== 'string') throw faultOf(this.endpoint, 'nonsense', 'a message has no type');
+    if (type === 'error' && said.of === 'call') return; /* nothing depends on a report */
     if (type === 'error') this.#refused(said);
     else if (type in ANSWERS) this.#answered(type, said);
     else if (type === 'part') this.#questions.find(({ id }) => id === said.id)?.hear(said);
@@ -306,6 +309,7 @@ export class Socket {
     /* Pass `working` to the worker synchronously: the next messages may be about its jobs, and
      * would be handled before the request's promise resolves. */
     if (type === 'working') this.#tell('work', { socket: this, said: { type, ...said } });
+    if (said.call_reports === true) this.acceptsCallReports = true;
     const question = this.#questionOf(ANSWERS[type], said.id);
     if (question) question.resolve(said);
     else this.#tell(type, said);

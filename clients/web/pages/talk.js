@@ -2,10 +2,9 @@
 /* talk.js - a direct connection to another peer, for chat and a speed test */
 import { byId, say } from './dom.js';
 import { Log } from './log.js';
-import { echo, tensorOf, thereAndBack } from './tensor.js';
+import { TENSOR_BYTES, echo, tensorOf, thereAndBack } from './tensor.js';
 import { reasonOf } from './words.js';
 
-const TENSOR_BYTES = 16 << 20;
 const TEXT = 'text';
 const TENSOR = 'tensor';
 

@@ -1,87 +1,45 @@
 // SPDX-License-Identifier: Apache-2.0
-/* tensor.js - measures the speed of a data channel by sending an array back and forth
- *
- * Not all browsers accept messages over 64 KiB, and a channel closes if its send buffer overflows.
- * So the array is sent in parts, each as soon as the buffer has space. */
-export const PART_BYTES = 64 << 10;
-const BUFFER_MAX_BYTES = 1 << 20;
+/* tensor.js - measures the speed of a data channel by sending an array back and forth */
+export const TENSOR_BYTES = 16 << 20;
+const RANDOM_MAX_BYTES = 64 << 10; /* for one call of getRandomValues() */
 
-/** Waits until the channel's send buffer has space. */
-function room(channel) {
-  if (channel.bufferedAmount < BUFFER_MAX_BYTES) return null;
-  channel.bufferedAmountLowThreshold = BUFFER_MAX_BYTES / 2;
-  return new Promise((resolve, reject) => {
-    channel.addEventListener('bufferedamountlow', resolve, { once: true });
-    channel.addEventListener('close', () => reject(new Error('The connection was closed')),
-                             { once: true });
-  });
-}
-
-async function say(channel, parts) {
-  for (const part of parts) {
-    await room(channel);
-    channel.send(part);
-  }
-}
-
-/** Sends every message back, in order. */
-export function echo(channel) {
-  let last = Promise.resolve();
-  channel.addEventListener('message', ({ data }) => {
-    /* Ignore errors from sending, which mean that the other peer has left. */
-    last = last.then(() => say(channel, [data])).catch(() => {});
-  });
+/** Sends one transfer back. */
+export async function echo(channel) {
+  try {
+    const { data, description } = await channel.receiveBytes({ maxBytes: TENSOR_BYTES });
+    await channel.sendBytes(data, { description });
+  } catch { /* the other peer has left, or shows the error itself */ }
 }
 
 /** Creates an array of random float32 values. Some of them are NaNs, to test that their bits arrive
  * unchanged. */
 export function tensorOf(bytes) {
   const tensor = new Float32Array(bytes / Float32Array.BYTES_PER_ELEMENT);
-  for (const part of partsOf(tensor)) crypto.getRandomValues(part);
+  for (let at = 0; at < bytes; at += RANDOM_MAX_BYTES) {
+    const length = Math.min(RANDOM_MAX_BYTES, bytes - at);
+    crypto.getRandomValues(new Uint8Array(tensor.buffer, at, length));
+  }
   return tensor;
 }
 
-function* partsOf(tensor) {
-  for (let at = 0; at < tensor.byteLength; at += PART_BYTES)
-    yield new Uint8Array(tensor.buffer, at, Math.min(PART_BYTES, tensor.byteLength - at));
-}
-
 function isEqual(one, other) {
-  const [a, b] = [one, other].map(({ buffer }) => new Uint32Array(buffer));
-  return a.length === b.length && a.every((bits, i) => bits === b[i]);
-}
-
-/* Collects the parts that the other peer sends back, and resolves when all bytes have arrived. */
-function returned(channel, bytes, onProgress) {
-  const back = new Uint8Array(bytes);
-  let at = 0;
-  return new Promise((resolve, reject) => {
-    channel.addEventListener('close', () => reject(new Error('The connection was closed')),
-                             { once: true });
-    channel.addEventListener('message', ({ data }) => {
-      if (at + data.byteLength > bytes) {
-        reject(new Error('The peer returned more data than was sent'));
-        return;
-      }
-      back.set(new Uint8Array(data), at);
-      at += data.byteLength;
-      onProgress(at / bytes);
-      if (at === bytes) resolve(back);
-    });
-  });
+  if (one.byteLength !== other.byteLength) return false;
+  const [a, b] = [one, other].map((buffer) => new Uint32Array(buffer));
+  return a.every((bits, i) => bits === b[i]);
 }
 
 /**
  * Sends a tensor to a page that echoes it, and compares the result bit for bit.
- * @param {RTCDataChannel} channel
+ * @param {import('../aurora.js').PeerChannel} channel
  * @param {Float32Array} tensor
- * @param {(share: number) => void} onProgress called with the fraction that has come back, from 0
- * to 1
+ * @param {(share: number) => void} onProgress called with the fraction of the round trip that is
+ * done, from 0 to 1
  * @returns {Promise<{isEqual: boolean, ms: number}>}
  */
 export async function thereAndBack(channel, tensor, onProgress) {
   const began = performance.now();
-  const [back] = await Promise.all([returned(channel, tensor.byteLength, onProgress),
-                                    say(channel, partsOf(tensor))]);
-  return { ms: performance.now() - began, isEqual: isEqual(tensor, back) };
+  const from = (start) => ({ bytes, totalBytes }) => onProgress(start + bytes / totalBytes / 2);
+  await channel.sendBytes(tensor, { description: { shape: [tensor.length] }, onProgress: from(0) });
+  const { data } = await channel.receiveBytes({ maxBytes: TENSOR_BYTES, onProgress: from(0.5) });
+  return { ms: performance.now() - began, isEqual: isEqual(tensor.buffer, data) };
 }

@@ -108,7 +108,7 @@ def test_without_nodes(name):
     node_tests(name)
 
 
-@pytest.mark.parametrize("name", ["calls", "call_histories"])
+@pytest.mark.parametrize("name", ["calls", "call_histories", "rooms", "transfers"])
 def test_calls_in_simulated_time(name):
     node_tests(name)
 

@@ -45,6 +45,7 @@ class Page {
       onChannel: ({ channel }) => this.#record(channel),
       ...overrides,
     };
+    this.options = options;
     this.calls = kind === 'current' ? new Calls(options) : releasedClient(options);
   }
 

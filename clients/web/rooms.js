@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+/* rooms.js - the rooms of one client, and their subscriptions to groups */
+import { AuroraError, invalid } from './error.js';
+import { webCrypto } from './host.js';
+import { hexOf } from './identity.js';
+import { Room } from './room.js';
+
+const GROUP_PREFIX = 'aurora-room-';
+const MEMBER_ID_BYTES = 8;
+
+export class Rooms {
+  /** The members that each subscribed group reaches. A client has one subscription to a group, but
+   * may join a room again before it has left, as React's effects do.
+   * @type {Map<string, Set<Room>>} */
+  #subscribers = new Map();
+  #client;
+  #platform;
+
+  /** @param {import('./groups.js').Groups} client
+   * @param {import('./calls.js').Platform} platform */
+  constructor(client, platform) {
+    this.#client = client;
+    this.#platform = platform;
+  }
+
+  /** @returns {Set<Room>} */
+  get all() {
+    return new Set([...this.#subscribers.values()].flatMap((rooms) => [...rooms]));
+  }
+
+  /** @param {unknown} name @returns {Promise<Room>} */
+  async join(name) {
+    if (typeof name !== 'string' || name === '')
+      throw invalid('name', 'must be a string that is not empty');
+    const crypto = await webCrypto(), client = this.#client;
+    if (!crypto.subtle)
+      throw new AuroraError('insecure-context', 'rooms need a page with https:, or on localhost');
+    const bytes = new TextEncoder().encode(name.normalize('NFC'));
+    const hash = await crypto.subtle.digest('SHA-256', bytes);
+    const memberId = hexOf(crypto.getRandomValues(new Uint8Array(MEMBER_ID_BYTES)));
+    const group = GROUP_PREFIX + hexOf(new Uint8Array(hash)), inbox = `${group}-${memberId}`;
+    /** @type {Room} */
+    const room = new Room(group, memberId, {
+      publish: (to, data) => client.publish(to, data),
+      notify: (to, data) => client.nodes.ofGroups?.ask('publish', { group: to, data })
+        .catch(() => {}),
+      unsubscribe: () => [inbox, group].forEach((each) => this.#unsubscribe(each, room)),
+    }, this.#platform);
+    client.on('missed', this.#onMissed);
+    try {
+      /* The inbox comes first, because replies to a hello go there. */
+      await this.#subscribe(inbox, room);
+      await this.#subscribe(group, room);
+      await room.greet();
+    } catch (error) {
+      room.leave();
+      throw error;
+    }
+    return room;
+  }
+
+  #onMissed = (/** @type {{group: string}} */ { group }) => {
+    for (const room of this.#subscribers.get(group) ?? []) room.onMissed();
+  };
+
+  /** @param {string} group @param {Room} room */
+  #subscribe(group, room) {
+    this.#subscribers.set(group, (this.#subscribers.get(group) ?? new Set()).add(room));
+    return this.#client.join(group, (/** @type {{data: unknown}} */ { data }) => {
+      for (const member of this.#subscribers.get(group) ?? []) member.receive(data);
+    });
+  }
+
+  /** @param {string} group @param {Room} room */
+  #unsubscribe(group, room) {
+    const rooms = this.#subscribers.get(group);
+    if (!rooms?.delete(room) || rooms.size > 0) return;
+    this.#subscribers.delete(group);
+    /* This fails only without a connection, and the subscription has then ended anyway. */
+    this.#client.leave(group).catch(() => {});
+  }
+
+  close() {
+    return Promise.all([...this.all].map((room) => room.leave()));
+  }
+}

@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+/* transfers.js - gives the channels of one call their methods sendBytes() and receiveBytes()
+ *
+ * Transfers use a further data channel for each direction, which the application never sees. So
+ * they neither mix with the parent channel's messages, nor delay them. */
+import { AuroraError } from './error.js';
+import { closedError } from './transfer_messages.js';
+import { Receiver } from './transfer_receiver.js';
+import { Sender } from './transfer_sender.js';
+
+const PROTOCOL = 'aurora-transfer';
+
+/** @typedef {import('./rtc.js').Channel} Channel */
+
+export class Transfers {
+  /** A sender stays after its parent has closed, while it waits for a reply.
+   * @type {Map<Channel, Sender>} */
+  #senders = new Map();
+  /** By the parent's stream ID, which is the label of a transfer channel. That channel may arrive
+   * before its parent. @type {Map<string, Receiver>} */
+  #receivers = new Map();
+  /** Firefox forgets a channel's stream ID when it closes. @type {WeakMap<Channel, string>} */
+  #streamIds = new WeakMap();
+  #negotiation;
+  #createChannel;
+
+  /** @param {Pick<import('./negotiation.js').Negotiation, 'peerId' | 'peerSendsRounds'>} call
+   * @param {RTCPeerConnection['createDataChannel']} createChannel */
+  constructor(call, createChannel) {
+    this.#negotiation = call;
+    this.#createChannel = createChannel;
+  }
+
+  /** Takes the other side's transfer channels, and returns false for any other channel.
+   * @param {RTCDataChannel} channel */
+  accept(channel) {
+    if (channel.protocol === PROTOCOL) this.#receiverOf(channel.label).attach(channel);
+    return channel.protocol === PROTOCOL;
+  }
+
+  /** @param {Channel} parent */
+  addMethods(parent) {
+    const rememberId = () => this.#streamIds.set(parent, String(parent.id));
+    rememberId();
+    parent.addEventListener('open', rememberId);
+    parent.sendBytes = async (data, options = {}) => {
+      this.#check(parent);
+      return this.#senderOf(parent).send(data, options);
+    };
+    parent.receiveBytes = async (options = {}) => {
+      this.#check(parent);
+      return this.#receiverOf(String(parent.id)).receive(options);
+    };
+  }
+
+  /** @param {Channel} parent */
+  #check({ readyState, closeReason }) {
+    const { peerId } = this.#negotiation;
+    if (readyState === 'connecting')
+      throw new AuroraError('unavailable', `${peerId}: the channel is not open yet`);
+    if (readyState !== 'open') throw closeReason ?? closedError(peerId);
+  }
+
+  /** @param {Channel} parent */
+  #senderOf(parent) {
+    const { peerId, peerSendsRounds } = this.#negotiation;
+    if (!peerSendsRounds)
+      throw new AuroraError('refused', `${peerId} needs Aurora 1.10.0 or later for transfers`);
+    const sender = this.#senders.get(parent)
+      ?? new Sender(peerId, () => this.#createChannel(String(parent.id), { protocol: PROTOCOL }));
+    this.#senders.set(parent, sender);
+    return sender;
+  }
+
+  /** @param {string} streamId */
+  #receiverOf(streamId) {
+    const receiver = this.#receivers.get(streamId) ?? new Receiver(this.#negotiation.peerId);
+    this.#receivers.set(streamId, receiver);
+    return receiver;
+  }
+
+  /** @param {Channel} parent has closed */
+  close(parent) {
+    const streamId = this.#streamIds.get(parent) ?? '';
+    const error = parent.closeReason ?? closedError(this.#negotiation.peerId);
+    this.#senders.get(parent)?.close(error);
+    this.#receivers.get(streamId)?.close(error);
+    this.#receivers.delete(streamId);
+    for (const [channel, sender] of this.#senders)
+      if (sender.isFinished) this.#senders.delete(channel);
+  }
+
+  /** The call has ended. @param {AuroraError | null} cause */
+  abort(cause) {
+    const error = cause ?? closedError(this.#negotiation.peerId);
+    for (const sender of this.#senders.values()) sender.abort(error);
+    for (const receiver of this.#receivers.values()) receiver.close(error);
+  }
+}

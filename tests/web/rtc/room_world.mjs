@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+/* room_world.mjs - members of a room on simulated hosts, and the nodes' groups between them */
+import assert from 'node:assert/strict';
+import { Room } from '../../../clients/web/room.js';
+import { World, errorWith } from './world.mjs';
+
+export const GROUP = 'room';
+const RESUBSCRIBE_MS = 2000;
+
+/** One page in the room, and what its application has seen. */
+class Member {
+  isSubscribed = true;
+  /** The open channels, according to the events alone. */
+  seen = new Map();
+  events = [];
+  results = [];
+
+  constructor(world, host, id) {
+    Object.assign(this, { world, host, id, page: host.page });
+    const { timers, createConnection, transport: { fetchServers } } = this.page.options;
+    this.room = new Room(GROUP, id, {
+      publish: (group, data) => world.publish(this, group, data),
+      notify: (group, data) => world.publish(this, group, data).catch(() => {}),
+      unsubscribe: () => { this.hasLeft = true; },
+    }, { timers, createConnection, fetchServers, onResult: (one) => this.results.push(one) });
+    this.room.on('*', ({ memberId, channel }, name) => {
+      world.log(id, name, memberId);
+      const isInOrder = this.seen.has(memberId) === (name === 'leave');
+      this.events.push({ name, memberId, isInOrder });
+      if (name === 'join') this.seen.set(memberId, channel);
+      else this.seen.delete(memberId);
+    });
+    this.greeted = this.room.greet();
+  }
+
+  get isPresent() {
+    return !this.hasLeft && !this.page.isGone;
+  }
+
+  /** Its WebSocket breaks, and the client subscribes again `ms` later, if it is online. */
+  disconnect(ms) {
+    const attempt = this.attempt = {};
+    this.isSubscribed = false;
+    const resubscribe = () => {
+      if (attempt !== this.attempt) return;
+      if (!this.host.isUp) return this.page.post(RESUBSCRIBE_MS, resubscribe);
+      this.isSubscribed = true;
+      this.room.onMissed();
+    };
+    this.page.post(ms + RESUBSCRIBE_MS, resubscribe);
+  }
+}
+
+export class RoomWorld extends World {
+  members = [];
+  /** While this is set, messages pass only between members for which it has the same result. */
+  sideOf = null;
+
+  /** `id` is a number, or random by default. */
+  join(host = this.add(this.nextId()), id = Math.floor(this.random() * 2 ** 48)) {
+    this.members.push(new Member(this, host, id.toString(16).padStart(16, '0')));
+    return this.members.at(-1);
+  }
+
+  get present() {
+    return this.members.filter(({ isPresent }) => isPresent);
+  }
+
+  publish(sender, group, data) {
+    const { page, host } = sender, text = JSON.stringify(data);
+    this.sent.push({ from: sender.id, group, data, at: this.clock.now });
+    if (!host.isUp || !sender.isSubscribed) return page.respond(3000, errorWith('unreachable'));
+    const fault = this.faultOf(data, sender.id);
+    if (fault instanceof Error) return page.respond(30, fault);
+    const recipients = this.present.filter((member) => member !== sender && member.isSubscribed
+      && [GROUP, `${GROUP}-${member.id}`].includes(group)
+      && this.sideOf?.(member) === this.sideOf?.(sender));
+    this.log(sender.id, 'publishes', group, recipients.length, data);
+    for (const member of recipients)
+      this.clock.after(30, () => {
+        if (member.host.isUp && member.isPresent) member.room.receive(JSON.parse(text));
+      });
+    return page.respond(60, recipients.length);
+  }
+
+  /** Checks that each pair has exactly one channel, and that the events have said so. */
+  checkConnected() {
+    for (const { id, room, seen, events, page } of this.present) {
+      const others = this.present.filter((other) => other.id !== id);
+      assert.deepEqual([...room.members.keys()].sort(), others.map((other) => other.id).sort(), id);
+      assert(events.every(({ isInOrder }) => isInOrder), 'join and leave alternate');
+      assert.equal(seen.size, others.length);
+      for (const other of others) {
+        const channel = room.members.get(other.id);
+        assert(channel === seen.get(other.id) && channel.twin === other.room.members.get(id));
+      }
+      const channels = [...this.connections].filter((connection) => connection.page === page)
+        .flatMap((connection) => connection.channels);
+      const open = channels.filter(({ readyState }) => readyState === 'open');
+      assert.equal(open.length, others.length);
+    }
+  }
+}
