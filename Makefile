@@ -220,6 +220,8 @@ test-systemd: build-integration # needs root
 	$(Q)$(IN_BUILD) AURORA_TEST_BOOTS=50 \
 	    /usr/bin/python3 -B -m pytest -p no:cacheprovider -v -k test_systemd \
 	    $(addprefix tests/integration/packaging/,test_systemd.py test_debian.py)
+test-wasm: all
+	$(Q)$(IN_BUILD) tests/rust/wasm
 compatibility: all releases # needs root
 	$(Q)$(IN_BUILD) tests/compatibility/run
 release-check: # needs root; STEPS="NAME..."
@@ -358,65 +360,86 @@ else
 	    elif [ "$$d" = $(call quoted,$(BUILD)) ] && [ -e "$$d" ]; then \
 	        echo "not deleting $$d, which is not a separate build directory" >&2; exit 1; fi; done
 endif
+
+define HELP
+Build and run:
+  all (default)   build the programs in $(BUILD)/
+  run [ONCE=1]    start a demo cluster of three nodes
+  web             build the package for browsers and Node.js in $(BUILD)/web/
+  simulator       rebuild the WebAssembly for /sim after a change to the core
+  clean           delete the build directories $(BUILD)/ and $(BUILD)-*/
+
+Install and package:
+  install         install programs, manual pages and systemd units (uninstall removes them)
+  deb             build Debian packages in $(BUILD)/deb/
+  static          build static programs and their installer in $(BUILD)/static/
+  static-arm64    build them for 64-bit ARM in $(BUILD)-arm64/static/
+
+Test:
+  test            run the C tests, the scenarios, and the quick tests with real nodes
+  test-all        run most tests that `test` leaves out; needs root and many packages
+  unit, scenario, integration    run all tests of that kind
+  test-agents     run the tests that use real coding agents
+  test-no-addons  run the registry, DNS and health tests on a node without add-ons
+  test-sanitized  run the quick tests with real nodes that are built with sanitizers
+  test-systemd    install by each method, and boot each 50 times with systemd
+  test-wasm       build the Rust client as WebAssembly, and test it in Chromium
+  compatibility   test this build with the tests, clients and nodes of earlier releases
+  release-check   run the checks that are too slow for .ci/run (STEPS="NAME...")
+
+Check the code and the tests:
+  tidy            check the rules for style and structure
+  format          format the source code
+  lint            run clang-tidy, ESLint and the type checkers
+  clang           build with clang
+  sanitize        run the unit tests with sanitizers (ONLY="AREA..."; or asan, ubsan)
+  fuzz            run each fuzzer (SECONDS=60)
+  cover           measure test coverage
+  mutants         check that the tests detect bugs injected into the node and the command
+  guards          check that the threat model tests fail without their protections
+
+Simulate:
+  sim             run randomised simulations with fixed seeds
+  sim-explore     run them with new seeds, to look for unknown bugs
+  sim-mutants     check that the simulator detects deliberately injected bugs
+  sim-determinism check that simulations give the same results with every compiler
+  sim-restore     try every way in which three nodes can stop and return
+  sim-grid        run the full lifeguard-interval experiment (takes hours; resumable)
+
+Benchmark:
+  bench           run all benchmarks; run one with bench-reads, bench-writes, bench-size,
+                  bench-joining, bench-spreading, bench-detection, bench-cost, and so on
+  bench-quick     compare Aurora with Consul (about two minutes)
+  bench-networks  measure calls between browsers on six kinds of networks (as root)
+  bench-transfers measure large transfers over WebRTC, next to PeerJS
+  bench-visitors  measure a public site with up to 100,000 visitors during faults (as root)
+  bench-traffic   measure wrong answers during ordinary faults, next to Consul (as root)
+  bench-regions   measure nodes on delayed links, next to Serf and the simulator (as root)
+  bench-catalogue measure the CPU time that readers of the catalogue cost, next to Consul
+  bench-registry  measure the CPU time of each kind of read, with up to 100,000 peers
+
+Update the manual:
+  site            build the manual as a web site with search in $(BUILD)/site/
+  reference       update the generated sections of docs/, such as the list of options
+  bench-page      measure and rewrite all tables of the performance page (ONLY=PART)
+  figures         write the latest measurements into the performance page
+  screenshots     retake docs/images from the cluster that `make run` started
+
+Variables:
+  CC CFLAGS CPPFLAGS LDFLAGS LDLIBS PKG_CONFIG DESTDIR PREFIX BUILD=dir V=1
+  INSTALL_PACKAGES=ask|yes|no     whether to install missing Debian packages
+  HTTP_PARSER=llhttp|http_parser  the default is llhttp if the system has it
+  WERROR=1                        treat warnings as errors
+endef
+help: export HELP_TEXT = $(HELP)
 help:
-	@echo 'all (default)   build the programs in $(BUILD)/'
-	@echo 'run [ONCE=1]    start a demo cluster of three nodes'
-	@echo 'install         install programs, manual pages and systemd units (uninstall removes them)'
-	@echo 'deb             build Debian packages in $(BUILD)/deb/'
-	@echo 'static          build static programs and their installer in $(BUILD)/static/'
-	@echo 'static-arm64    build them for 64-bit ARM in $(BUILD)-arm64/static/'
-	@echo 'web             build the package for browsers and Node.js in $(BUILD)/web/'
-	@echo 'site            build the manual as a web site with search in $(BUILD)/site/'
-	@echo 'clean           delete the build directories $(BUILD)/ and $(BUILD)-*/'
-	@echo 'test            run the C tests, the scenarios, and the quick tests with real nodes'
-	@echo 'test-all        run most tests that `test` leaves out; needs root and many packages'
-	@echo 'unit, scenario, integration    run all tests of that kind'
-	@echo 'release-check   run the checks that are too slow for .ci/run (STEPS="NAME...")'
-	@echo 'test-agents     run the tests that use real coding agents'
-	@echo 'test-no-addons  run the registry, DNS and health tests on a node without add-ons'
-	@echo 'test-sanitized  run the quick tests with real nodes that are built with sanitizers'
-	@echo 'test-systemd    install by each method, and boot each 50 times with systemd'
-	@echo 'compatibility   test this build with the tests, clients and nodes of earlier releases'
-	@echo 'tidy            check the rules for style and structure'
-	@echo 'format          format the source code'
-	@echo 'lint            run clang-tidy, ESLint and the type checkers'
-	@echo 'clang           build with clang'
-	@echo 'sanitize        run the unit tests with sanitizers (ONLY="AREA..."; or asan, ubsan)'
-	@echo 'fuzz            run each fuzzer (SECONDS=60)'
-	@echo 'cover           measure test coverage'
-	@echo 'mutants         check that the tests detect bugs injected into the node and the command'
-	@echo 'guards          check that the threat model tests fail without their protections'
-	@echo 'sim             run randomised simulations with fixed seeds'
-	@echo 'sim-explore     run them with new seeds, to look for unknown bugs'
-	@echo 'sim-mutants     check that the simulator detects deliberately injected bugs'
-	@echo 'sim-determinism check that simulations give the same results with every compiler'
-	@echo 'sim-restore     try every way in which three nodes can stop and return'
-	@echo 'sim-grid        run the full lifeguard-interval experiment (takes hours; resumable)'
-	@echo 'simulator       rebuild the WebAssembly for /sim after a change to the core'
-	@echo 'bench           run all benchmarks; run one with bench-reads, bench-writes, bench-size,'
-	@echo '                bench-joining, bench-spreading, bench-detection, bench-cost, and so on'
-	@echo 'bench-traffic   measure wrong answers during ordinary faults, next to Consul (as root)'
-	@echo 'bench-visitors  measure a public site with up to 100,000 visitors during faults (as root)'
-	@echo 'bench-networks  measure calls between browsers on six kinds of networks (as root)'
-	@echo 'bench-regions   measure nodes on delayed links, next to Serf and the simulator (as root)'
-	@echo 'bench-catalogue measure the CPU time that readers of the catalogue cost, next to Consul'
-	@echo 'bench-registry  measure the CPU time of each kind of read, with up to 100,000 peers'
-	@echo 'bench-quick     compare Aurora with Consul (about two minutes)'
-	@echo 'bench-page      measure and rewrite all tables of the performance page (ONLY=PART)'
-	@echo 'figures         write the latest measurements into the performance page'
-	@echo 'reference       update the generated sections of docs/, such as the list of options'
-	@echo 'screenshots     retake docs/images from the cluster that `make run` started'
-	@echo
-	@echo 'Variables: CC CFLAGS CPPFLAGS LDFLAGS LDLIBS PKG_CONFIG DESTDIR PREFIX BUILD=dir V=1'
-	@echo '  INSTALL_PACKAGES=ask|yes|no     whether to install missing Debian packages'
-	@echo '  HTTP_PARSER=llhttp|http_parser  the default is llhttp if the system has it'
-	@echo '  WERROR=1                        treat warnings as errors'
+	@printf '%s\n' "$$HELP_TEXT"
 
 .PHONY: all FORCE test test-all release-check unit scenario integration build-tests \
     asan ubsan sanitize clang fuzz test-agents fuzz-build web cover tidy lint format run sim \
     sim-determinism sim-grid sim-mutants build-sanitized test-systemd test-no-addons compatibility \
     guards mutants screenshots reference bench bench-quick bench-page figures bench-programs \
     bench-packages deb static packages clean help test-sanitized sim-explore build-integration \
-    releases site sim-restore
+    releases site sim-restore test-wasm
 .SECONDARY:
 -include $(shell find $(BUILD) -name '*.d' -type f 2>/dev/null)
