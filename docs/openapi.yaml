@@ -2141,9 +2141,22 @@ components:
         services_missing: {type: integer, format: int32, description: The number of known services that lack an instance}
         members: {type: integer, format: int32}
         members_alive: {type: integer, format: int32}
+        calls_last_hour: {$ref: "#/components/schemas/CallCounts"}
+        calls_last_day: {$ref: "#/components/schemas/CallCounts"}
         homes: {type: array, items: {$ref: "#/components/schemas/Home"}}
         load: {type: object, additionalProperties: {type: integer, format: int64}}
         limits: {type: object, additionalProperties: {type: integer, format: int64}}
+    CallCounts:
+      type: object
+      description: WebRTC calls that callers have reported to this node. Absent if there were none.
+      required: [direct, relayed, failed, reasons, connect_seconds]
+      properties:
+        direct: {type: integer, format: int64}
+        relayed: {type: integer, format: int64}
+        failed: {type: integer, format: int64}
+        reasons: {type: object, additionalProperties: {type: integer, format: int64}, description: Failed calls by reason}
+        connect_seconds: {type: object, additionalProperties: {type: integer, format: int64}, description:
+            "Connected calls by their time to connect. Each key is a bucket's upper bound, and each call is in one bucket."}
     Event:
       type: object
       required: [time, event, text]
@@ -2361,6 +2374,9 @@ components:
               messages: {type: integer, format: int64, description: Messages that were sent through this node and delivered}
               jobs: {type: integer, format: int64, description: Jobs that were submitted to this node and answered}
               mean_ms: {type: number, nullable: true}
+              unauthorized: {type: integer, format: int64, description: Responses with status 401 or 403}
+              pages: {type: integer, format: int32, description: WebSockets that web pages had open at the end of the sample}
+              calls: {$ref: "#/components/schemas/CallCounts"}
     Usage:
       type: object
       required: [since, clients, jobs, messages]

@@ -105,9 +105,15 @@ static struct span answer_text(struct connect *connect, const struct connect_req
     }
     if (asked->id[0] != '\0')
         writer_put_string(&json, "id", asked->id);
-    return connect_put_members(
+    struct span text = connect_put_members(
         connect->conn.api, &json,
         answer->body == NULL ? nothing : span_of(answer->body->data, answer->body->len));
+    if (status >= 400 || !(asked->type->flags & CONNECT_ANNOUNCES))
+        return text;
+    /* The field replaces the closing brace, so that the older fields keep their positions. */
+    json.out->len = (size_t)((const uint8_t *)memrchr(text.data, '}', text.len) - text.data);
+    buffer_add_text(json.out, ",\"call_reports\":true}");
+    return buffer_span(json.out);
 }
 
 static struct span say_answer(struct connect *connect)
@@ -415,6 +421,7 @@ static void connect_on_gone(struct websocket *websocket)
     connect_pass_on(connect);
     connect_drop_peer(connect);
     connect_unlist(connect);
+    api->connects->program_count -= !connect->is_page;
     while (!TAILQ_EMPTY(&connect->conn.requests))
         client_request_free(&connect->conn, TAILQ_FIRST(&connect->conn.requests));
     delayed_removals_send(api);
@@ -460,6 +467,12 @@ bool connect_hand_over(struct http_stream *stream)
 
 /* --- GET /v1/connect --- */
 
+/* The node's other WebSockets speak signalling protocols of browsers, such as PeerJS. */
+size_t connects_page_count(const struct api *api)
+{
+    return api->connect_count - api->connects->program_count;
+}
+
 void api_v1_connect(struct api *api, const struct api_call *call)
 {
     const struct addr *from = http_request_client(call->request);
@@ -478,6 +491,9 @@ void api_v1_connect(struct api *api, const struct api_call *call)
     if (from != NULL)
         connect->from = *from;
     connect->is_direct = from != NULL && !call->request->is_named;
+    connect->is_page =
+        call->request->headers[HEADER_ORIGIN].data != NULL || caller_is_public(&call->caller);
+    api->connects->program_count += !connect->is_page;
     client_conn_open(&connect->conn, &functions, api, call);
     CONNECT_HOOKS_CALL(connect, on_change, CONNECT_OPENED);
 }

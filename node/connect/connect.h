@@ -39,10 +39,13 @@ struct connects {
     struct table by_peer_id;
     /* Counts registrations, to find the newest of several connections of the same peer. */
     uint64_t registrations;
+    size_t program_count; /* connections that are not pages */
 };
 
 void connects_init(struct api *);
 void connects_free(struct api *);
+/* Returns the number of WebSockets that web pages have open, whether or not they have a peer. */
+size_t connects_page_count(const struct api *);
 
 /* "Service Restart" in IANA's registry of WebSocket close codes. */
 #define CLOSE_RESTART 1012
@@ -61,12 +64,14 @@ struct connect_type {
 };
 
 enum {
-    CONNECT_LARGE = 1,        /* may have HTTP_MESSAGE_MAX_BYTES, instead of HTTP_BODY_MAX_BYTES */
-    CONNECT_ANY_SIZE = 2,     /* may be as large as the WebSocket allows */
-    CONNECT_IN_PARTS = 4,     /* the response follows all texts in the client's outbox */
-    CONNECT_LASTING = 8,      /* keeps the client here, so a stopping node ignores it */
-    CONNECT_TO_THE_END = 16,  /* handled even when the client must go to another node */
-    CONNECT_FOR_VISITORS = 32 /* open to public tokens, which all other types refuse */
+    CONNECT_LARGE = 1,         /* may have HTTP_MESSAGE_MAX_BYTES, instead of HTTP_BODY_MAX_BYTES */
+    CONNECT_ANY_SIZE = 2,      /* may be as large as the WebSocket allows */
+    CONNECT_IN_PARTS = 4,      /* the response follows all texts in the client's outbox */
+    CONNECT_LASTING = 8,       /* keeps the client here, so a stopping node ignores it */
+    CONNECT_TO_THE_END = 16,   /* handled even when the client must go to another node */
+    CONNECT_FOR_VISITORS = 32, /* open to public tokens, which all other types refuse */
+    CONNECT_PER_CALL = 64,     /* counts towards a visitor's rate of messages, not of requests */
+    CONNECT_ANNOUNCES = 128    /* the response says that this node accepts call reports */
 };
 
 enum connect_change {
@@ -145,6 +150,7 @@ struct connect {
     /* The client is connected directly (through no known proxy), so a broken connection means that
      * the client itself has gone. */
     bool is_direct;
+    bool is_page; /* the client has sent an Origin header, as browsers do, or a public token */
 
     /* The request that is being handled, or NULL. The next message is not read until it is
      * answered. */

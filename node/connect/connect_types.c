@@ -8,6 +8,7 @@
 
 #include "base/json_scan.h"
 #include "base/mem.h"
+#include "node/connect/call_reports.h"
 #include "node/connect/connect.h"
 #include "node/registry/api/api_command.h"
 #include "node/registry/api/confirmation.h"
@@ -363,12 +364,15 @@ static void ask_unwatch(struct connect *connect, struct http_exchange *exchange,
 /* --- Table of messages --- */
 
 static const struct connect_type types[] = {
-    {"register", ask_register, "registered", answered_register, CONNECT_FOR_VISITORS},
+    {"register", ask_register, "registered", answered_register,
+     CONNECT_FOR_VISITORS | CONNECT_ANNOUNCES},
     {"heartbeat", ask_heartbeat, "renewed", answered_heartbeat,
      CONNECT_TO_THE_END | CONNECT_FOR_VISITORS},
     {"watch", ask_watch, NULL, NULL, CONNECT_FOR_VISITORS},
     {"unwatch", ask_unwatch, "unwatched", NULL, CONNECT_FOR_VISITORS},
     {"goodbye", ask_goodbye, "ended", answered_goodbye, CONNECT_FOR_VISITORS},
+    {"call", call_reports_handle, NULL, NULL,
+     CONNECT_TO_THE_END | CONNECT_FOR_VISITORS | CONNECT_PER_CALL},
     {0},
 };
 
@@ -491,10 +495,11 @@ static bool visitor_may_send(struct connect *connect, struct http_exchange *exch
     struct api *api = connect->conn.api;
     bool is_closed = !(connect->asked->type->flags & CONNECT_FOR_VISITORS);
     bool is_large = message->text.len > HTTP_BODY_MAX_BYTES;
-    /* Data for other peers has its own allowance. Otherwise, a burst of calls would make the
-     * lookups and heartbeats of all pages at that address fail. */
-    enum rate_kind kind =
-        (connect->asked->type->flags & CONNECT_LARGE) ? RATE_MESSAGES : RATE_REQUESTS;
+    /* Data for other peers and call reports have their own allowance. Otherwise, a burst of calls
+     * would make the lookups and heartbeats of all pages at that address fail. */
+    enum rate_kind kind = (connect->asked->type->flags & (CONNECT_LARGE | CONNECT_PER_CALL))
+                              ? RATE_MESSAGES
+                              : RATE_REQUESTS;
 
     if (!caller_is_public(&caller))
         return true;

@@ -11,6 +11,7 @@
 #include "node/observability/launch.h"
 #include "node/observability/metrics.h"
 #include "node/observability/ready.h"
+#include "node/observability/recent_calls.h"
 #include "node/observability/routes.h"
 #include "node/observability/why.h"
 #include "node/registry/access/token_expiry.h"
@@ -338,6 +339,8 @@ static void put_load(struct api *api, struct json_writer *json)
     writer_put_number(json, "http_connections", stat_read(&http.connections));
     writer_put_number(json, "http_requests", stat_read(&http.requests));
     writer_put_number(json, "waiting", stat_read(api_stat(&http, waiting)));
+    writer_put_number(json, "pages", stat_read(api_stat(&http, pages)));
+    writer_put_number(json, "streams", stat_read(api_stat(&http, streams)));
     writer_object_close(json);
 }
 
@@ -355,6 +358,7 @@ static void put_limits(struct api *api, struct json_writer *json)
     writer_put_number(json, "http_connections", api->options.connections_max);
     writer_put_number(json, "http_connections_per_address",
                       api->options.connections_per_address_max);
+    writer_put_number(json, "streams", STREAM_SHARE(api->options.connections_max));
     writer_put_number(json, "http_head_bytes", HTTP_HEAD_MAX_BYTES);
     writer_put_number(json, "http_body_bytes", HTTP_BODY_MAX_BYTES);
     writer_object_close(json);
@@ -476,6 +480,7 @@ void api_v1_status_write(struct api *api)
     writer_put_number(&json, "members", api->view.member_count);
     writer_put_number(&json, "members_alive", api->view.status.members_alive);
     recent_warnings_put(clock_mono_ms(), &json);
+    recent_calls_put(&json);
     put_homes(api, &json);
     put_load(api, &json);
     put_limits(api, &json);

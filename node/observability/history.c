@@ -7,9 +7,12 @@
 
 #include "base/json_scan.h"
 #include "base/mem.h"
+#include "node/connect/call_reports.h"
+#include "node/connect/connect.h"
 #include "node/http/http_query.h"
 #include "node/observability/deaths.h"
 #include "node/observability/past.h"
+#include "node/observability/recent_calls.h"
 #include "node/observability/routes.h"
 #include "node/registry/api/addon.h"
 #include "node/registry/api/api_answer.h"
@@ -25,6 +28,7 @@ static_assert(PAST_SAMPLES == 0 && PAST_HOURS == 1, "they are the indexes of his
 void history_init(struct api *api)
 {
     api->history = mem_alloc(sizeof *api->history);
+    api->history->before.calls = call_reports_totals().counts;
 }
 
 /* --- Samples --- */
@@ -51,6 +55,9 @@ static struct history_sample sums_now(const struct api *api)
     /* Count only requests that this node itself has refused. Counting responses with status 429
      * would be wrong, because workers may also answer jobs with that status. */
     sums.refused = stat_read(api_stat(&stats, refused)) + stat_read(&stats.connections_refused);
+    sums.unauthorized = stat_read(&stats.by_status[401 - HTTP_STATUS_FIRST]) +
+                        stat_read(&stats.by_status[403 - HTTP_STATUS_FIRST]);
+    sums.calls = call_reports_totals().counts;
     sums.messages = api->view.status.stats.letters_delivered;
     sums.jobs = addon_metric_read(api->options.addon_table, &stats, "jobs_total"); /* answered */
     sums.timed_us = stat_read(&request_times.sum_us);
@@ -69,6 +76,10 @@ static struct history_sample sample_now(const struct api *api, const struct hist
     sample.peers = (uint32_t)view_peer_count(&api->view);
     sample.requests = sums->requests - history->before.requests;
     sample.refused = sums->refused - history->before.refused;
+    sample.unauthorized = sums->unauthorized - history->before.unauthorized;
+    sample.pages = (uint32_t)connects_page_count(api);
+    sample.calls = sums->calls;
+    call_counts_subtract(&sample.calls, &history->before.calls);
     sample.messages = sums->messages - history->before.messages;
     sample.jobs = sums->jobs - history->before.jobs;
     sample.timed = sums->timed - history->before.timed;
@@ -104,6 +115,9 @@ static void put_sample(struct json_writer *json, const struct history_sample *sa
         writer_null(json);
     else
         writer_decimal(json, sample->timed_us / sample->timed, 3);
+    writer_put_number(json, "unauthorized", sample->unauthorized);
+    writer_put_number(json, "pages", sample->pages);
+    call_counts_put(json, "calls", &sample->calls);
     writer_object_close(json);
 }
 
@@ -117,6 +131,8 @@ static struct history_sample sample_read(struct span object)
         .deaths = (uint32_t)past_number(object, "deaths"),
         .requests = past_number(object, "requests"),
         .refused = past_number(object, "refused"),
+        .unauthorized = past_number(object, "unauthorized"),
+        .calls = call_counts_read(json_scan_member(object, "calls")),
         .messages = past_number(object, "messages"),
         .jobs = past_number(object, "jobs"),
     };
@@ -132,7 +148,8 @@ static struct history_sample sample_read(struct span object)
     return sample;
 }
 
-/* Adds up two consecutive samples. The time and the numbers of peers are those of the later one. */
+/* Adds up two consecutive samples. The time and the numbers of peers and pages are those of the
+ * later one. */
 static struct history_sample sample_sum(const struct history_sample *earlier,
                                         const struct history_sample *later)
 {
@@ -143,6 +160,8 @@ static struct history_sample sample_sum(const struct history_sample *earlier,
     sum.deaths += earlier->deaths;
     sum.requests += earlier->requests;
     sum.refused += earlier->refused;
+    sum.unauthorized += earlier->unauthorized;
+    call_counts_add(&sum.calls, &earlier->calls);
     sum.messages += earlier->messages;
     sum.jobs += earlier->jobs;
     sum.timed += earlier->timed;
@@ -203,6 +222,7 @@ static void history_begin(struct api *api)
     api->history->saved_ms = api->http.now_ms;
     period_resume(api, PAST_SAMPLES);
     period_resume(api, PAST_HOURS);
+    recent_calls_update(api, &api->history->before.calls);
 }
 
 /* Adds the latest counts to the current five-minute and hourly samples, and saves both. Starts a
@@ -223,6 +243,7 @@ static void history_save(struct api *api)
     }
     history->now = (struct history_sample){0};
     history->before = sums;
+    recent_calls_update(api, &sums.calls);
     history->saved_ms = api->http.now_ms;
 }
 

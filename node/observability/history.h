@@ -12,6 +12,7 @@
 
 #include "gossip/base/limits.h"
 #include "node/cluster/view/view.h"
+#include "node/connect/call_counts.h"
 
 #define HISTORY_STEP_S     300
 #define HISTORY_HOUR_S     3600
@@ -28,10 +29,13 @@ struct history_count {
 struct history_sample {
     uint64_t wall_ms; /* time at which the sample ends */
     uint32_t peers, came, went, deaths;
+    uint32_t pages; /* open at the end of the sample */
     /* Number of requests, how many were timed (one in 16), and the total time those took. */
     uint64_t requests, timed, timed_us;
     uint64_t refused;        /* requests answered with 429 or 503 */
+    uint64_t unauthorized;   /* requests answered with 401 or 403 */
     uint64_t messages, jobs; /* messages delivered and jobs answered for clients of this node */
+    struct call_counts calls;
     struct history_count most[HISTORY_ARCHETYPES];
 };
 

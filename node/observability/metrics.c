@@ -9,6 +9,8 @@
 #include <string.h>
 
 #include "node/cluster/known_services.h"
+#include "node/connect/call_reports.h"
+#include "node/connect/connect.h"
 #include "node/http/http_query.h"
 #include "node/http/tls.h"
 #include "node/observability/routes.h"
@@ -327,6 +329,8 @@ void api_publish(struct api *api)
     watch_publish(api);
     api_stat_now(api, waiting, api->waiting.by_number.count);
     api_stat_now(api, connects, api->connect_count);
+    api_stat_now(api, pages, connects_page_count(api));
+    api_stat_now(api, streams, api->http.stream_count);
     api_stat_now(api, bodies_bytes, api->http.bodies.bytes);
     api_stat_now(api, unread_bytes, api->http.unread.bytes);
     api_stat_now(api, fragments_bytes, api->view.fragments.bytes);
@@ -370,6 +374,9 @@ static void put_http(struct buffer *out, struct api *api)
     API_COUNTERS(PUT_OTHER)
     gauge_put(out, "http_connections", "Open HTTP connections", stat_read(&sum.connections));
     API_GAUGES(PUT_GAUGE)
+    gauge_put(out, "http_streams_limit",
+              "Open WebSockets and event streams at which the node refuses further ones",
+              STREAM_SHARE(api->options.connections_max));
     put_addons(out, api, &sum);
     gauge_put(out, "http_message_bytes", "Bytes of large messages that are being received",
               atomic_load(http_team_message_bytes(api->http.team)));
@@ -391,6 +398,31 @@ static void put_http(struct buffer *out, struct api *api)
             metrics_put(out, "aurora_http_responses_total{status=\"%u\"} %" PRIu64 "\n",
                         i + HTTP_STATUS_FIRST, count);
     }
+}
+
+/* Writes every series from the start, because Prometheus misses a new series' first increase. */
+static void put_calls(struct buffer *out)
+{
+    struct call_totals totals = call_reports_totals();
+    uint64_t count = 0;
+
+    head_put(out, "calls_total", "counter", "WebRTC calls that callers have reported, by outcome");
+    for (size_t i = 0; i < CALL_OUTCOMES; i++)
+        metrics_put(out, "aurora_calls_total{outcome=\"%s\"} %" PRIu64 "\n", call_outcome_names[i],
+                    totals.counts.outcomes[i]);
+    head_put(out, "call_failures_total", "counter", "Reported calls that failed, by reason");
+    for (size_t i = 0; i < CALL_REASONS; i++)
+        metrics_put(out, "aurora_call_failures_total{reason=\"%s\"} %" PRIu64 "\n",
+                    call_reason_names[i], totals.counts.reasons[i]);
+    head_put(out, "call_connect_seconds", "histogram", "Time that reported calls took to connect");
+    for (size_t i = 0; i < CALL_BUCKETS; i++) {
+        count += totals.counts.buckets[i];
+        metrics_put(out, "aurora_call_connect_seconds_bucket{le=\"%s\"} %" PRIu64 "\n",
+                    call_buckets[i].seconds, count);
+    }
+    metrics_put(out, "aurora_call_connect_seconds_sum %" PRIu64 ".%03" PRIu64 "\n",
+                totals.connect_ms / 1000, totals.connect_ms % 1000);
+    metrics_put(out, "aurora_call_connect_seconds_count %" PRIu64 "\n", count);
 }
 
 /* Writes a histogram. `loop` is the value of its "loop" label, or NULL for no label. */
@@ -476,6 +508,7 @@ void api_metrics(struct api *api, const struct api_call *call)
     put_core_counters(&api->scratch, &api->view.status.stats);
     put_daemon(&api->scratch);
     put_http(&api->scratch, api);
+    put_calls(&api->scratch);
     put_turns(&api->scratch, wants_deprecated(call->request->query, api->query.text));
     api_answer_scratch(api, call->exchange, answer);
 }

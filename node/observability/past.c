@@ -233,13 +233,18 @@ struct span past_find(const struct api *api, enum past_kind kind, uint64_t key)
     return at < api->past->counts[kind] ? object_of(api->past->lines[kind][at]) : span_of("", 0);
 }
 
-struct span past_latest(const struct api *api, enum past_kind kind, uint64_t *key)
+struct span past_earlier(const struct api *api, enum past_kind kind, size_t age, uint64_t *key)
 {
     size_t count = api->past->counts[kind];
-    const struct past_line *line = count > 0 ? api->past->lines[kind][count - 1] : NULL;
+    const struct past_line *line = count > age ? api->past->lines[kind][count - 1 - age] : NULL;
 
     *key = line != NULL ? line->key : 0;
     return line != NULL ? object_of(line) : span_of("", 0);
+}
+
+struct span past_latest(const struct api *api, enum past_kind kind, uint64_t *key)
+{
+    return past_earlier(api, kind, 0, key);
 }
 
 uint64_t past_number(struct span object, const char *name)

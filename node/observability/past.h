@@ -39,6 +39,8 @@ void past_keep_draft(struct api *, enum past_kind, uint64_t key, struct span obj
 struct span past_find(const struct api *, enum past_kind, uint64_t key);
 /* Returns the object of this kind that was added last, and its key, or an empty span. */
 struct span past_latest(const struct api *, enum past_kind, uint64_t *key);
+/* Returns the object that was added `age` objects before the latest one, like past_latest. */
+struct span past_earlier(const struct api *, enum past_kind, size_t age, uint64_t *key);
 /* Returns the value of an object's member, or 0 if it is not a whole number. */
 uint64_t past_number(struct span object, const char *name);
 /* Writes all objects of this kind into the open array, oldest first. */

@@ -129,6 +129,9 @@ async def groups(record: Recorder, cluster: Cluster) -> None:
     node = cluster.nodes[0]
     writer, member = await record.peer(node, "writer"), await record.connect(node)
     await member.request("join", "joined", group="room", id="1")
+    await member.send("call", outcome="direct", connect_ms=812)
+    await member.send("call", outcome="failed", reason="no-path")
+    await member.request("call", "error, no outcome")
     await member.request("join", "error, no group", id="2")
     title = "GET /v1/groups/room"
     with await record.http(node, title, stream=True) as stream:

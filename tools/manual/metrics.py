@@ -28,6 +28,7 @@ SECTIONS = {
     "Service health": "service",
     "HTTP and WebSocket": "http_|view_",
     "Messages and jobs": "letters|messages|published|jobs",
+    "WebRTC calls": "call",
     "Network": "packets|bytes|udp|drops|outbox|stream|parts|channels",
     "Storage": "store",
     "DNS and STUN": "dns|stun",

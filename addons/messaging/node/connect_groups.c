@@ -180,7 +180,8 @@ static void connect_ask_publish(struct connect *connect, struct http_exchange *e
 /* --- Hooks --- */
 
 static const struct connect_type types[] = {
-    {"join", connect_ask_join, "joined", connect_answered_join, CONNECT_FOR_VISITORS},
+    {"join", connect_ask_join, "joined", connect_answered_join,
+     CONNECT_FOR_VISITORS | CONNECT_ANNOUNCES},
     {"leave", connect_ask_leave, "left", NULL, CONNECT_FOR_VISITORS},
     {"publish", connect_ask_publish, "published", NULL, CONNECT_LARGE},
     {0},

@@ -25,6 +25,8 @@
     X(waiting, http_waiting, "Requests waiting for a reply from the gossip thread")              \
     X(watchers, http_watchers, "Open watch streams")                                             \
     X(connects, http_connects, "Clients connected by WebSocket")                                 \
+    X(pages, http_pages, "WebSockets that web pages have open")                                  \
+    X(streams, http_streams, "Open WebSockets and event streams")                                \
     X(ring_bytes, http_watch_ring_bytes, "Bytes of recent changes buffered for watchers")        \
     X(unread_bytes, http_unread_bytes,                                                           \
       "Bytes of messages and job data that clients have not read yet")                           \

@@ -70,8 +70,8 @@ Test(connect, an_unknown_type_is_named_and_the_connection_lives_on)
     cr_assert(answers_with(
         "{\"type\":\"da\\\"nce\"}", "text {\"type\":\"error\",\"status\":400,",
         "type: \\\"da\\\"nce\\\" is unknown; the valid types are register, heartbeat, watch, "
-        "unwatch, goodbye, ask, continue, cancel, work, result, moving, join, leave, publish, "
-        "send, confirm, reject"));
+        "unwatch, goodbye, call, ask, continue, cancel, work, result, moving, join, leave, "
+        "publish, send, confirm, reject"));
     cr_assert(answers_with("{}", "text {\"type\":\"error\"", "type: missing"));
     cr_assert(answers_with("{\"type\":7}", "text {\"type\":\"error\"", "type: must be a string"));
     cr_assert(answers_with("{\"type\":\"watch\",\"type\":\"goodbye\"}", "text {\"type\":\"error\"",

@@ -76,3 +76,72 @@ Test(history, a_crash_loses_at_most_a_minute)
     cr_assert_str_eq(came_in(DAY), "1");
     cr_assert_str_eq(came_in(WEEK), "1");
 }
+
+/* --- Calls --- */
+
+static void calls_fail(unsigned count)
+{
+    struct http_conn *conn = conn_client();
+
+    for (unsigned i = 0; i < count; i++) {
+        frame_say_text(conn, "{\"type\":\"call\",\"outcome\":\"failed\",\"reason\":\"no-path\"}");
+        cr_assert_str_empty(frames_told(conn));
+        frame_say_text(conn, "{\"type\":\"call\",\"outcome\":\"direct\",\"connect_ms\":700}");
+        cr_assert_str_empty(frames_told(conn));
+    }
+}
+
+/* Returns the count that calls_fail has added to each of its four fields, or 0 without calls. */
+static json_int_t count_in(const json_t *calls)
+{
+    json_int_t count = json_integer_value(json_object_get(calls, "failed"));
+    const json_t *reasons = json_object_get(calls, "reasons");
+    const json_t *times = json_object_get(calls, "connect_seconds");
+
+    cr_assert_eq(calls == NULL, count == 0);
+    cr_assert_eq(json_integer_value(json_object_get(calls, "direct")), count);
+    cr_assert_eq(json_integer_value(json_object_get(reasons, "no-path")), count);
+    cr_assert_eq(json_integer_value(json_object_get(times, "1")), count);
+    return count;
+}
+
+static json_t *sample_field(const char *target, size_t index, const char *name)
+{
+    json_t *samples = json_object_get(ask_json("GET", target, NULL), "samples");
+
+    return json_object_get(json_array_get(samples, index), name);
+}
+
+static json_int_t status_count(const char *name)
+{
+    return count_in(json_object_get(ask_json("GET", "/v1/status", NULL), name));
+}
+
+Test(history, calls_are_counted_once_across_samples_and_restarts)
+{
+    calls_fail(1);
+    restarts_run(HISTORY_STEP_S + 10);
+    calls_fail(2);
+    restarts_cleanly(5000, HTTP_FIRST_THREAD);
+    calls_fail(4);
+    cr_assert_eq(count_in(sample_field(DAY, 0, "calls")), 1);
+    cr_assert_eq(count_in(sample_field(DAY, 1, "calls")), 6);
+    cr_assert_eq(count_in(sample_field(WEEK, 0, "calls")), 7);
+    cr_assert_eq(status_count("calls_last_hour"), 7);
+    restarts_run(HISTORY_SAVE_S);
+    cr_assert_eq(status_count("calls_last_hour"), 7);
+}
+
+Test(history, status_has_only_the_calls_of_the_last_hour_and_day)
+{
+    calls_fail(1);
+    restarts_cleanly(UINT64_C(2) * HISTORY_HOUR_S * 1000, HTTP_FIRST_THREAD);
+    calls_fail(2);
+    restarts_run(1);
+    cr_assert_eq(status_count("calls_last_hour"), 2);
+    cr_assert_eq(status_count("calls_last_day"), 3);
+    restarts_cleanly(UINT64_C(23) * HISTORY_HOUR_S * 1000, HTTP_FIRST_THREAD);
+    restarts_run(1);
+    cr_assert_eq(status_count("calls_last_hour"), 0);
+    cr_assert_eq(status_count("calls_last_day"), 2);
+}

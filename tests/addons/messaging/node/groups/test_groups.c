@@ -32,7 +32,8 @@ static struct http_conn *member(uint32_t members)
 
     frame_say_text(conn, "{\"type\":\"join\",\"group\":\"g\",\"id\":\"1\"}");
     cr_assert_eq(members_told(), members);
-    cr_assert_str_eq(frames_now(conn), "text {\"type\":\"joined\",\"id\":\"1\",\"group\":\"g\"}\n");
+    cr_assert_str_eq(frames_now(conn), "text {\"type\":\"joined\",\"id\":\"1\",\"group\":\"g\","
+                                       "\"call_reports\":true}\n");
     return conn;
 }
 
