@@ -346,7 +346,8 @@ paths:
       description: >-
         The servers are the peers with the archetypes `stun` and `turn`. A `turn` peer that also has the archetype
         `turn-tls` gets a `turns:` URL. Servers in maintenance are omitted, and so are unhealthy ones while a healthy
-        one of the same kind and port remains.
+        one of the same kind and port remains. Instead of `read`, the token may have `rooms`, or `public` and any `send`
+        permission.
       x-right: read
       responses:
         "200":

@@ -8,7 +8,7 @@ SETTINGS=(name host origin acme relay_limit agree_tos behind_proxy require_token
     is_invited public_ip)
 name='' host='' origin='' acme=https://acme-v02.api.letsencrypt.org/directory relay_limit=20
 agree_tos='' behind_proxy='' require_token='' publish_peers='' is_invited='' public_ip=''
-can='read register send' saved_can=''
+can='read register send rooms' saved_can=''
 
 require_match() { # WHAT VALUE PATTERN EXPECTED
     [[ $2 =~ ^($3)$ ]] || fail_usage "$1: ${2@Q} is not valid; expected $4"
@@ -21,7 +21,8 @@ require_name() { # WHAT VALUE
 }
 
 settings_take() { # OPTION=VALUE...
-    local each option value new_can='' new_origin='' site='[a-z-]+://[][a-zA-Z0-9.:-]+'
+    local each option value new_can='' has_rooms='' new_origin=''
+    local site='[a-z-]+://[][a-zA-Z0-9.:-]+'
     for each; do
         option=${each%%=*} value=${each#*=}
         case $option in
@@ -37,11 +38,13 @@ settings_take() { # OPTION=VALUE...
                 "origins without a path, such as https://example.net, or *"
             ;;
         can)
-            require_match --can "$value" 'public|read|(register|send)(:[^[:space:][:cntrl:]]+)?' \
-                "one of read, register[:ARCHETYPE[/ID]] and send[:ARCHETYPE[/ID]]"
+            require_match --can "$value" \
+                'public|read|rooms|(register|send)(:[^[:space:][:cntrl:]]+)?' \
+                "one of read, rooms, register[:ARCHETYPE[/ID]] and send[:ARCHETYPE[/ID]]"
             [[ ! $value =~ ^register:(turn|stun)(/|$) ]] ||
                 fail_usage "--can: $value would let anybody redirect your visitors' calls"
-            new_can+=${new_can:+ }$value can=$new_can
+            if [[ $value == rooms ]]; then has_rooms=yes; else new_can+=${new_can:+ }$value; fi
+            can=$new_can
             ;;
         acme)
             require_match --acme "$value" 'https://[a-zA-Z0-9.:/_-]+' "an ACME directory's URL"
@@ -54,12 +57,15 @@ settings_take() { # OPTION=VALUE...
         *) printf -v "${option//-/_}" yes ;;
         esac
     done
+    # settings_load also puts `rooms` last. Another order would look like a change of permissions.
+    [[ ! $has_rooms ]] || can=$new_can${new_can:+ }rooms
 }
 
 settings_require_complete() {
     [[ $name ]] || fail_usage "the site's DNS name is missing"
-    [[ " $can " == *' read '* ]] ||
-        fail_usage "add --can read, without which visitors get no STUN and TURN servers"
+    [[ " $can " =~ \ (read|rooms)\  || (" $can" == *' register'* && " $can" == *' send'*) ]] ||
+        fail_usage "add --can read or --can rooms, or both register and send; visitors can" \
+            "otherwise reach nobody"
     [[ $agree_tos || $behind_proxy ]] ||
         fail_usage "add --agree-tos to accept the certificate authority's terms of service" \
             "(Let's Encrypt: https://letsencrypt.org/repository/)"
@@ -70,14 +76,20 @@ settings_load() { # FILE
     [[ -e $1 ]] || return 0
     while read -r key value; do
         [[ " can ${SETTINGS[*]} " != *" $key "* ]] || printf -v "$key" %s "$value"
+        [[ $key != also_can ]] || can+=${can:+${value:+ }}$value
     done <"$1"
     saved_can=$can
 }
 
 # Changed permissions are saved only once the node has accepted them, or renewals would fail.
+# Release 1.9.0 cannot create a token with `rooms`, so that goes into a line that it ignores.
 settings_save() {
-    local key can=${saved_can:-$can}
-    file_write "$CONFIG/settings" root "$(for key in can "${SETTINGS[@]}"; do
+    local key all=${saved_can:-$can} can='' also_can='' permissions each
+    read -ra permissions <<<"$all"
+    for each in "${permissions[@]}"; do
+        if [[ $each == rooms ]]; then also_can=rooms; else can+=${can:+ }$each; fi
+    done
+    file_write "$CONFIG/settings" root "$(for key in can also_can "${SETTINGS[@]}"; do
         echo "$key ${!key}"
     done)"
 }

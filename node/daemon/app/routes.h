@@ -41,7 +41,7 @@ struct gossip_event;
     X(CAN_POST | ON_FIRST | NEEDS_REGISTER, "/v1/losses", api_v1_report_loss)                     \
     X(CAN_DELETE | ON_FIRST | NEEDS_REGISTER, "/v1/losses/{archetype}", api_v1_clear_losses)      \
     X(CAN_GET | ON_FIRST | READS_QUERY | NEEDS_READ | FOR_VISITORS, "/v1/watch", api_v1_watch)    \
-    X(CAN_GET | NEEDS_READ | FOR_VISITORS, "/v1/ice", api_v1_ice)                                 \
+    X(CAN_GET | NEEDS_READ_ICE | FOR_VISITORS, "/v1/ice", api_v1_ice)                             \
     X(CAN_GET | READS_QUERY | NEEDS_READ, "/v1/prometheus", api_targets)                          \
     X(CAN_GET | READS_QUERY | NEEDS_READ, "/v1/traefik", api_traefik)                             \
     X(CAN_GET | READS_QUERY | NEEDS_READ, "/v1/traefik/{archetypes}", api_traefik)                \

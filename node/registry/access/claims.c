@@ -176,8 +176,8 @@ const char *claims_wrong_right(const char *scope, size_t *len)
     for (*len = 0; *(word = permit_word_next(word, len)) != '\0';)
         if (!permit_word_is(word, *len, "read") && !permit_word_is(word, *len, "register") &&
             !permit_word_is(word, *len, "send") && !permit_word_is(word, *len, "admin") &&
-            !permit_word_is(word, *len, "public") && !word_is_pattern(word, *len) &&
-            !permit_word_has_pattern(word, *len, send_of))
+            !permit_word_is(word, *len, "public") && !permit_word_is(word, *len, "rooms") &&
+            !word_is_pattern(word, *len) && !permit_word_has_pattern(word, *len, send_of))
             return word;
     return NULL;
 }

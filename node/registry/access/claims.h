@@ -16,6 +16,7 @@
  *  send                      send messages and jobs to peers, and publish to groups
  *  send:PATTERN              only to peers with an archetype that matches, and to no group
  *  send:PATTERN/PATTERN      and whose id matches the second pattern
+ *  rooms                     join and publish to the groups aurora-room-*, over a WebSocket
  *  admin                     all of the above, and everything reserved for administrators
  *  public                    restricts the other rights, so that the token can be published
  *
@@ -101,8 +102,8 @@ const char *claims_wrong_right(const char *scope, size_t *len);
 /* Writes up to `most` rights, followed by "..." if there are more. Rights with a pattern, such as
  * `register:agent*`, come last. Returns the number of rights written. */
 size_t claims_rights(const char *scope, size_t most, char out[CLAIMS_RIGHTS_SIZE]);
-/* Returns true if the token has this right: "read", "register" (for at least some peers), "send" or
- * "admin". */
+/* Returns true if the token has this right: "read", "register" (for at least some peers), "send",
+ * "rooms" or "admin". */
 bool claims_can(const struct claims *, const char *right);
 /* Returns true if the token is an administrator's, or has a right to register that names exactly
  * this peer ID. */

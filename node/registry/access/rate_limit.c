@@ -15,6 +15,9 @@
 #define SETS 8192
 #define WAYS 4
 
+#define SECOND_NS UINT64_C(1000000000)
+#define BURST_NS  (RATE_BURST_S * SECOND_NS)
+
 /* A client's use of its rate limit, stored as a time (`paid_ns`) that each request moves further
  * into the future. A request is refused if this time is too far ahead. */
 struct account {
@@ -75,10 +78,16 @@ unsigned limiter_take(struct limiter *pace, uint64_t who, enum rate_kind kind, u
     return limiter_take_at_rate(pace, who, kind, pace->limits.per_second[kind], 1, now_ms);
 }
 
+/* Returns the seconds until an account that is paid until `paid_ns` is within its burst, or 0. */
+static unsigned account_wait_s(uint64_t paid_ns, uint64_t now_ns)
+{
+    return paid_ns - now_ns > BURST_NS ? (unsigned)((paid_ns - now_ns - BURST_NS) / SECOND_NS) + 1
+                                       : 0;
+}
+
 unsigned limiter_take_at_rate(struct limiter *pace, uint64_t who, enum rate_kind kind,
                               uint64_t per_second, uint64_t count, uint64_t now_ms)
 {
-    const uint64_t second_ns = 1000000000, burst_ns = RATE_BURST_S * second_ns;
     uint64_t now_ns = now_ms * 1000000;
 
     if (who == 0 || per_second == 0)
@@ -87,9 +96,25 @@ unsigned limiter_take_at_rate(struct limiter *pace, uint64_t who, enum rate_kind
     uint64_t paid_ns = atomic_load_explicit(&account->paid_ns, memory_order_relaxed);
     if (paid_ns < now_ns)
         paid_ns = now_ns;
-    paid_ns += count * (second_ns / per_second);
-    if (paid_ns - now_ns > burst_ns)
-        return (unsigned)((paid_ns - now_ns - burst_ns) / second_ns) + 1;
-    atomic_store_explicit(&account->paid_ns, paid_ns, memory_order_relaxed);
-    return 0;
+    paid_ns += count * (SECOND_NS / per_second);
+    unsigned wait_s = account_wait_s(paid_ns, now_ns);
+    if (wait_s == 0)
+        atomic_store_explicit(&account->paid_ns, paid_ns, memory_order_relaxed);
+    return wait_s;
+}
+
+unsigned limiter_take_on_credit(struct limiter *pace, uint64_t who, enum rate_kind kind,
+                                struct rate_charge charge, uint64_t now_ms)
+{
+    struct account *account = account_of(pace, who + 2 * (uint64_t)kind);
+    uint64_t paid_ns = atomic_load_explicit(&account->paid_ns, memory_order_relaxed);
+    uint64_t now_ns = now_ms * 1000000, each_ns = SECOND_NS / charge.per_second;
+    uint64_t refund_ns = charge.counted_count * each_ns;
+
+    paid_ns = paid_ns > now_ns + refund_ns ? paid_ns - refund_ns : now_ns;
+    unsigned wait_s = account_wait_s(paid_ns, now_ns);
+    if (wait_s == 0)
+        atomic_store_explicit(&account->paid_ns, paid_ns + charge.count * each_ns,
+                              memory_order_relaxed);
+    return wait_s;
 }

@@ -38,3 +38,14 @@ unsigned limiter_take(struct limiter *, uint64_t who, enum rate_kind, uint64_t n
 /* Like limiter_take, but counts `count` requests towards a rate that the caller chooses. */
 unsigned limiter_take_at_rate(struct limiter *, uint64_t who, enum rate_kind, uint64_t per_second,
                               uint64_t count, uint64_t now_ms);
+
+/* An action whose full cost was unknown when it was first counted. */
+struct rate_charge {
+    uint64_t per_second;
+    uint64_t count;         /* the full cost */
+    uint64_t counted_count; /* what has already been counted; may be more than the full cost */
+};
+/* Like limiter_take_at_rate, but allows an action of any cost while the client has any allowance
+ * left. The excess is a debt, and all further actions of this kind wait until it is paid. */
+unsigned limiter_take_on_credit(struct limiter *, uint64_t who, enum rate_kind, struct rate_charge,
+                                uint64_t now_ms);

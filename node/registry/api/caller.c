@@ -23,7 +23,8 @@
 
 static const char *const names[] = {
     [RIGHT_READ] = "read",   [RIGHT_REGISTER] = "register", [RIGHT_SEND] = "send",
-    [RIGHT_ADMIN] = "admin", [RIGHT_SEND_SOME] = "send",
+    [RIGHT_ADMIN] = "admin", [RIGHT_SEND_SOME] = "send",    [RIGHT_ROOMS] = "rooms",
+    [RIGHT_ICE] = "read",
 };
 
 /* --- Finding the token --- */
@@ -218,7 +219,7 @@ static bool right_is_free(const struct api *api, enum right right)
 {
     switch (access_mode(api->options.access)) {
     case ACCESS_OPEN: return right != RIGHT_ADMIN;
-    case ACCESS_WRITE: return right == RIGHT_READ;
+    case ACCESS_WRITE: return right == RIGHT_READ || right == RIGHT_ICE;
     case ACCESS_ALL: break;
     }
     return false;
@@ -287,13 +288,20 @@ static void caller_refuse(struct api *api, struct http_exchange *exchange,
     caller_refuse_with(api, exchange, caller, right, text, span_of("", 0));
 }
 
+static bool token_grants(const struct claims *claims, enum right right)
+{
+    if (right == RIGHT_SEND_SOME)
+        return claims_can_send_some(claims);
+    return claims_can(claims, names[right]) ||
+           (right == RIGHT_ICE &&
+            (claims_can(claims, "rooms") || (claims->is_public && claims_can_send_some(claims))));
+}
+
 bool caller_may(struct api *api, struct http_exchange *exchange, const struct caller *caller,
                 enum right right)
 {
     if (right_is_free(api, right) ||
-        (caller->claims != NULL &&
-         (right == RIGHT_SEND_SOME ? claims_can_send_some(caller->claims)
-                                   : claims_can(caller->claims, names[right]))))
+        (caller->claims != NULL && token_grants(caller->claims, right)))
         return true;
     caller_refuse(api, exchange, caller, right);
     return false;
@@ -467,7 +475,7 @@ bool caller_may_be(struct api *api, struct http_exchange *exchange, const struct
 
 /* --- Recipients --- */
 
-static bool caller_sends_anywhere(const struct api *api, const struct caller *caller)
+bool caller_sends_anywhere(const struct api *api, const struct caller *caller)
 {
     return right_is_free(api, RIGHT_SEND) ||
            (caller->claims != NULL && claims_can(caller->claims, "send"));

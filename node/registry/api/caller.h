@@ -99,7 +99,10 @@ enum right {
     RIGHT_SEND, /* to all peers and groups */
     RIGHT_ADMIN,
     /* To at least some peers. Check the recipient with caller_may_send_to or caller_may_ask. */
-    RIGHT_SEND_SOME
+    RIGHT_SEND_SOME,
+    RIGHT_ROOMS,
+    /* To get STUN and TURN servers: `read`, `rooms`, or a visitor's permission to send. */
+    RIGHT_ICE
 };
 
 bool caller_may(struct api *, struct http_exchange *, const struct caller *, enum right);
@@ -146,6 +149,8 @@ bool caller_may_send_to(struct api *, struct http_exchange *, const struct calle
                         struct span peer_id);
 /* Returns true if the caller may know which peers and archetypes exist. Never answers. */
 bool caller_can_read(const struct api *, const struct caller *);
+/* Returns true if the caller may send to all peers and publish to all groups. Never answers. */
+bool caller_sends_anywhere(const struct api *, const struct caller *);
 /* Returns true if the caller may send to all peers with this archetype. Never answers. */
 bool caller_can_send_to_archetype(const struct api *, const struct caller *, struct span archetype);
 struct blob;

@@ -43,6 +43,10 @@
  * 1 Mbit/s: ample for signalling, but too little to fill a recipient's mobile link. */
 #define VISITOR_RATE_PER_S         256
 #define VISITOR_MESSAGE_UNIT_BYTES 512
+/* This many copies of a room's message count as one direct message, which allows about 4 Mbit/s. A
+ * class of 30 behind one address sends 2 MB to connect its 435 pairs. Unlike a direct message, a
+ * copy never waits for its recipient, and only reaches a client that has subscribed to it. */
+#define VISITOR_ROOM_COPIES 4
 
 /* --- Requests in progress --- */
 

@@ -29,18 +29,27 @@ static bool address_is_hidden(const struct api *api, const struct http_request *
             placement_is_private(&request->from));
 }
 
-bool visitor_check_rate(struct api *api, struct http_exchange *exchange,
-                        const struct caller *caller, enum rate_kind kind, size_t bytes)
+static uint64_t rate_per_s(const struct api *api)
 {
     uint32_t limit = api->options.visitor_limit;
 
-    if (!caller_is_public(caller))
-        return true;
-    uint64_t account =
-        limiter_token(api->options.pace, span_of(&caller->holder, sizeof caller->holder));
-    unsigned wait_s = limiter_take_at_rate(
-        api->options.pace, account, kind, limit > VISITOR_RATE_PER_S ? limit : VISITOR_RATE_PER_S,
-        1 + bytes / VISITOR_MESSAGE_UNIT_BYTES, api->http.now_ms);
+    return limit > VISITOR_RATE_PER_S ? limit : VISITOR_RATE_PER_S;
+}
+
+static uint64_t rate_account(const struct api *api, const struct caller *caller)
+{
+    return limiter_token(api->options.pace, span_of(&caller->holder, sizeof caller->holder));
+}
+
+static uint64_t rate_units(size_t bytes)
+{
+    return 1 + bytes / VISITOR_MESSAGE_UNIT_BYTES;
+}
+
+/* Returns true if `wait_s` is 0. Otherwise responds with 429. */
+static bool rate_allows(struct api *api, struct http_exchange *exchange, unsigned wait_s,
+                        const char *error)
+{
     if (wait_s == 0)
         return true;
     api_count(api, paced);
@@ -48,10 +57,36 @@ bool visitor_check_rate(struct api *api, struct http_exchange *exchange,
     if (exchange->is_asked_by_stream)
         http_conn_pause(exchange->conn);
     api_error_about(api, exchange, (struct api_answer){.status = 429, .retry_after_s = wait_s},
-                    "rate limit exceeded: too many requests or messages from this "
-                    "address; " VISITOR_LIMIT_ADVICE,
-                    span_of("", 0));
+                    error, span_of("", 0));
     return false;
+}
+
+bool visitor_check_rate(struct api *api, struct http_exchange *exchange,
+                        const struct caller *caller, enum rate_kind kind, size_t bytes)
+{
+    if (!caller_is_public(caller))
+        return true;
+    unsigned wait_s = limiter_take_at_rate(api->options.pace, rate_account(api, caller), kind,
+                                           rate_per_s(api), rate_units(bytes), api->http.now_ms);
+    return rate_allows(api, exchange, wait_s,
+                       "rate limit exceeded: too many requests or messages from this "
+                       "address; " VISITOR_LIMIT_ADVICE);
+}
+
+bool visitor_check_room_rate(struct api *api, struct http_exchange *exchange,
+                             const struct caller *caller, size_t bytes, uint32_t recipient_count)
+{
+    struct rate_charge charge = {
+        .per_second = rate_per_s(api) * VISITOR_ROOM_COPIES,
+        .count = rate_units(bytes) * (recipient_count > 0 ? recipient_count : 1),
+        .counted_count = caller_is_public(caller) ? rate_units(bytes) * VISITOR_ROOM_COPIES : 0,
+    };
+    unsigned wait_s = limiter_take_on_credit(api->options.pace, rate_account(api, caller),
+                                             RATE_MESSAGES, charge, api->http.now_ms);
+
+    return rate_allows(api, exchange, wait_s,
+                       "rate limit exceeded: too many messages to rooms, which count once for each "
+                       "recipient; " VISITOR_LIMIT_ADVICE);
 }
 
 bool visitor_admit(struct api *api, const struct http_request *request,

@@ -11,6 +11,7 @@
  *  3. Registrations are small and short, and have nothing that concerns a service's health.
  *  4. Only the routes with FOR_VISITORS and the WebSocket messages with CONNECT_FOR_VISITORS are
  *     open, so anything new is closed.
+ *  5. A visitor publishes only to rooms, and pays for every recipient (connect_groups.c).
  *
  * Unless stated otherwise, the functions here accept any other caller without an effect. Those that
  * take an exchange return false after they have responded with an error. */
@@ -24,6 +25,11 @@ bool visitor_admit(struct api *, const struct http_request *, struct http_exchan
 /* Counts an action of `bytes` towards the rate that limits visitors whatever --client-* allows. */
 bool visitor_check_rate(struct api *, struct http_exchange *, const struct caller *, enum rate_kind,
                         size_t bytes);
+/* Counts a room's message of `bytes` once for each of its recipients, in place of what
+ * visitor_check_rate has counted for it. The message may leave a debt, so that no room is too large
+ * for it. This also limits a caller that is no visitor, by its token. */
+bool visitor_check_room_rate(struct api *, struct http_exchange *, const struct caller *,
+                             size_t bytes, uint32_t recipient_count);
 /* If `is_used`, refuses `field` because a public token cannot do `action`, such as "set a weight".
  */
 bool visitor_check_unused(struct api *, struct http_exchange *, const struct caller *, bool is_used,

@@ -361,11 +361,17 @@ static void answer_group_count(struct api *api, struct http_exchange *exchange, 
     api_answer_scratch(api, exchange, (struct api_answer){.status = 200});
 }
 
-void group_answer_count(struct api *api, struct http_exchange *exchange, struct span name)
+void group_count_members(struct api *api, struct http_exchange *exchange, struct span name,
+                         pending_responder *respond)
 {
     struct gossip_command command = {.kind = GOSSIP_COUNT, .group = name_of_group(name)};
 
-    api_command_with(api, exchange, answer_group_count, name, &command);
+    api_command_with(api, exchange, respond, name, &command);
+}
+
+void group_answer_count(struct api *api, struct http_exchange *exchange, struct span name)
+{
+    group_count_members(api, exchange, name, answer_group_count);
 }
 
 bool group_count_next(const struct http_exchange *answer, size_t *at, struct group_at_node *node)

@@ -99,6 +99,9 @@ void group_publish(struct api *, struct http_exchange *, struct span name, uint6
 /* Publishes only to members on the node with this tag, or on all nodes if `node` is 0. */
 void group_publish_at(struct api *, struct http_exchange *, struct span name, uint64_t node,
                       struct span data);
+/* Calls the responder with the number of members on all nodes in gossip_reply.members. */
+void group_count_members(struct api *, struct http_exchange *, struct span name,
+                         pending_responder *);
 /* Answers with the number of members on each node. Use group_count_next to read the answer. */
 void group_answer_count(struct api *, struct http_exchange *, struct span name);
 /* Reads the entry for the next node from the result of group_answer_count. Start with *at = 0.
