@@ -29,7 +29,7 @@ WATCHERS, WATCHED, SHARDS = 200, 1000, 100
 # For ten times as many peers. A read that walks the registry approaches 10, whereas the processor's
 # caches can explain about 2.
 GROWTH_MAX = 3
-MARK = "GROWS FASTER THAN ITS ANSWER"
+MARK = "costs more than its answer explains (growth factor)"
 TIMEOUT_S = 60
 DNS_TYPES = {"A": 1, "TXT": 16, "SRV": 33}
 # Only the node with the shared tag gets the text in brackets.

@@ -63,10 +63,10 @@ def test_closing_the_terminal_stops_the_cluster(shell):  # noqa: F811
 def test_readme_repeats_the_figures_of_the_performance_page():
     _, _, section = README.partition("## Performance")
     rows = re.findall(r"^\|.*\| (\d.*) \| (\d.*) \|$", section.replace("**", ""), re.M)
-    page = (ROOT / "docs/reference/performance.md").read_text(encoding="utf-8")
+    results = (ROOT / "docs/measured/performance.json").read_text(encoding="utf-8")
     assert rows
     for ours, theirs in rows:
-        assert f"| {ours} | Consul 1.7.3 | {theirs} |" in page
+        assert f'"{ours}", "Consul 1.7.3", "{theirs}"' in results
 
 
 LOOKUP = """import dns.message, dns.query

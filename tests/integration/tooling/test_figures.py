@@ -31,9 +31,17 @@ between
 <!-- end -->
 <!-- bench shares: . -->
 <!-- end -->
+<!-- bench sizes: .; higher: capacity; columns: ^(\\d+):  -->
+<!-- end -->
+<!-- bench balancers: .; columns: ^(\\w+),  -->
+<!-- end -->
+<!-- bench transfers: 100 MB; higher: . -->
+<!-- end -->
 after
 """
-SHARES = "| failed | lower | 1 of 1,000 | Consul | 4 of 2,000 | 0.5 |"
+SHARES = "| failed | 1 of 1,000 | 4 of 2,000 | 0.5 |"
+STORED = {names: {"source": "earlier", "results": [[what, "1", "", "", ""]]} for names, what in
+          {"some-part": "old", "some-part never-measured": "kept", "no-rival": "kept"}.items()}
 # Replaces tests/bench/run, and fails for one part.
 QUOTED = ("A <!-- figure some-part: p99 -->{}<!-- end -->, "
           "b <!-- figure shares: size -->{}<!-- end -->.")  # fmt: skip
@@ -52,6 +60,9 @@ def written(tmp_path: pathlib.Path, *words: str, status: int = 0) -> str:
     page.parent.mkdir(parents=True)
     page.write_text(PAGE)
     page.with_name("node.md").write_text(QUOTED.format(1, 2))
+    for folder in ("measured", "images"):
+        (tmp_path / "docs" / folder).mkdir()
+    (tmp_path / "docs/measured/performance.json").write_text(json.dumps(STORED))
     shutil.copytree(BENCH, bench)
     (bench / "run").write_text(RUN)
     machine = {"cpu": "A CPU", "cores": 2, "date": "2026-12-21T12:00:00+00:00"}
@@ -64,6 +75,12 @@ def written(tmp_path: pathlib.Path, *words: str, status: int = 0) -> str:
         "no-rival": [rows[0], row("requests/s", of="etcd")],
         "shares": [row("failed", value=1, rival=4, ratio=0.5, of="Consul", totals=[1000, 2000]),
                    size],
+        "sizes": [row("10: CPU", value=1), row("10: MB", value=2), row("30: CPU", value=3),
+                  row("30: MB", value=4), row("capacity", value=5)],
+        "balancers": [row("nginx, errors", value=1, rival=4, ratio=0.25, of="Consul"),
+                      row("HAProxy, errors", value=2, rival=2, ratio=1, of="Consul")],
+        "transfers": [row("100 MB", value=20, rival=20.5, ratio=0.98, of="a hand-paced channel"),
+                      row("100 MB", value=20, rival=5, ratio=4, of="PeerJS 1.5.5")],
     }.items():
         for name in (f"bench-{part}.json", f"next-{part}.json"):
             (tmp_path / name).write_text(json.dumps({"machine": machine, "rows": measured}))
@@ -74,9 +91,9 @@ def written(tmp_path: pathlib.Path, *words: str, status: int = 0) -> str:
 
 def test_a_table_has_what_was_measured_last(tmp_path: pathlib.Path) -> None:
     page = written(tmp_path)
-    rows = "| requests/s | higher | 82,800 | nginx | 40,000 | 2.1 |\n| | | | Redis | 0 | |\n"
+    rows = "| requests/s | 82,800 | nginx | 40,000 | 2.1 |\n| | | Redis | 0 | |\n"
     assert rows in page and SHARES in page
-    assert "| | | | h2o | 70,000 | tie |" in page
+    assert "| | | h2o | 70,000 | tie |" in page
     assert "`make bench-some-part`, A CPU, 2 cores, 2026-12-21" in page
     assert "old" not in page and "p99" not in page
     assert page.count("| kept |") == 2
@@ -85,13 +102,38 @@ def test_a_table_has_what_was_measured_last(tmp_path: pathlib.Path) -> None:
     )
 
 
+def test_constant_and_empty_columns_are_left_out(tmp_path: pathlib.Path) -> None:
+    page = written(tmp_path)
+    assert "| Measurement (lower is better) | Aurora | Consul | Ratio |" in page
+    assert "| Measurement (higher is better) | Aurora |\n|---|--:|\n| capacity | 5 |\n" in page
+
+
+def test_sizes_and_balancers_become_columns(tmp_path: pathlib.Path) -> None:
+    page = written(tmp_path)
+    assert "| 10 | 30 |\n|---|--:|--:|\n| CPU | 1 | 3 |\n| MB | 2 | 4 |\n" in page
+    assert "| errors | Aurora | 1 | 2 |\n| | Consul | 4 (0.25) | 2 (tie) |\n" in page
+
+
+def test_a_measurement_reaches_both_table_and_chart(tmp_path: pathlib.Path) -> None:
+    assert "| 100 MB | 20 | a hand-paced channel | 20.5 | tie |" in written(tmp_path)
+    chart = (tmp_path / "docs/images/performance-browsers.svg").read_text()
+    assert re.findall(">([^<>]+)</text>", chart)[1:] == [
+        "Chromium, loopback; higher is better",
+        "Aurora", "20", "hand-paced", "20.5 (tie)", "PeerJS", "5"]  # fmt: skip
+
+
+def test_an_unmeasured_table_has_no_figures(tmp_path: pathlib.Path) -> None:
+    assert "Not measured yet. `make bench-page ONLY=transfers`" in written(tmp_path, "some-part")
+    assert "<text" not in (tmp_path / "docs/images/performance-browsers.svg").read_text()
+
+
 def test_a_tie_between_distant_results_is_too_noisy(tmp_path: pathlib.Path) -> None:
-    assert "| | | | Caddy | 50,000 | too noisy |" in written(tmp_path)
+    assert "| | | Caddy | 50,000 | too noisy |" in written(tmp_path)
 
 
 def test_our_own_releases_are_left_out(tmp_path: pathlib.Path) -> None:
     page = written(tmp_path)
-    assert "| size | lower | 82,800 | | | |" in page
+    assert "| size | 82,800 | | |" in page
     assert "1.6.0" not in page and page.count("| requests/s |") == 1
 
 
