@@ -28,6 +28,7 @@ from .errors import (
 from .identity import Identity
 from .peer import PeerInfo
 from .receiving import AsyncReceivedMessage, ReceivedMessage
+from .transfer_messages import Progress, Transfer
 from .version import __version__
 from .watch import PeerEvent, Watch
 from .working import Response
@@ -52,8 +53,10 @@ __all__ = [
     "Identity",
     "PeerEvent",
     "PeerInfo",
+    "Progress",
     "ReceivedMessage",
     "Response",
+    "Transfer",
     "Watch",
     "__version__",
 ]

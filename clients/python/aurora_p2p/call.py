@@ -21,6 +21,7 @@ from . import peer_connection
 from .channel import Channel
 from .errors import AuroraError, AuroraLinkError, log
 from .loop import spawn
+from .transfers import PROTOCOL, Transfers
 
 if TYPE_CHECKING:
     from .calls import Calls
@@ -83,6 +84,7 @@ class Call:
     _backlog: asyncio.Queue[Signal] = field(default_factory=lambda: asyncio.Queue(BACKLOG_MAX))
     _connection: Any = None
     _streams: peer_connection.Streams = field(init=False)
+    _transfers: Transfers = field(init=False)
     _round: int = 0
     _peer_has_rounds: bool = False
     _remote_sdp: str = ""
@@ -129,7 +131,8 @@ class Call:
         self._connection, relay = await peer_connection.create(servers.stun, relays)
         if relay is not None and relay.host not in self.tried_hosts:
             self.tried_hosts.append(relay.host)
-        self._connection.on("datachannel", lambda raw: self._calls.announce(self._keep(raw)))
+        self._transfers = Transfers(self.peer_id, self._create_channel)
+        self._connection.on("datachannel", self._receive_channel)
         self._streams = peer_connection.Streams(
             self._connection.sctp, self._calls.changed, lambda: self._ended_by_peer(CLOSED)
         )
@@ -174,7 +177,7 @@ class Call:
     async def _complete_first_round(self, sdp: str, number: int | None) -> None:
         if "m=application" not in sdp:
             raise ValueError("the description has no data channel")
-        self._peer_has_rounds = number is not None
+        self._peer_has_rounds = self._transfers.is_supported = number is not None
         await self._apply("offer" if self.is_incoming else "answer", sdp)
         dtls = self._connection.sctp.transport
         dtls.on("statechange", self._transport_changed)
@@ -263,7 +266,7 @@ class Call:
     async def open(self, options: Mapping[str, Any]) -> Channel | None:
         """Opens a channel. Returns None if the call ends first."""
         opening: asyncio.Future[Channel] = asyncio.get_running_loop().create_future()
-        raw = self._connection.createDataChannel(**options)
+        raw = self._create_channel(**options)
         raw.once("open", functools.partial(self._opened, raw, opening))
         raw.on("close", self._calls.changed)
         self._openings += 1
@@ -287,8 +290,18 @@ class Call:
             self._openings -= 1
             self._check_idle()
 
+    def _create_channel(self, label: str, **options: Any) -> Any:
+        raw = self._connection.createDataChannel(label, **options)
+        raw.once("open", lambda: self._streams.advance_past(raw.id))
+        return raw
+
+    def _receive_channel(self, raw: Any) -> None:
+        if raw.protocol == PROTOCOL:
+            self._transfers.accept(raw)
+        else:
+            self._calls.announce(self._keep(raw))
+
     def _opened(self, raw: Any, opening: asyncio.Future[Channel]) -> None:
-        self._streams.advance_past(raw.id)
         channel = self._keep(raw)
         if opening.cancelled():
             channel.close()  # not earlier, because aiortc cannot close a channel that is opening
@@ -296,7 +309,7 @@ class Call:
             opening.set_result(channel)
 
     def _keep(self, raw: Any) -> Channel:
-        channel = Channel(self.peer_id, raw, self._closed)
+        channel = Channel(self.peer_id, raw, self._closed, self._transfers)
         channel.close_reason = self.error
         self._channels.add(channel)
         self._idle_since = None

@@ -8,6 +8,10 @@ import math
 from typing import Any, Callable
 
 from .errors import AuroraArgumentError, AuroraLinkError
+from .transfer_messages import OnProgress, Transfer, check_on_progress
+from .transfer_receiver import MAX_BYTES, check_max_bytes
+from .transfer_sender import bytes_of, copy_description
+from .transfers import Transfers
 
 MESSAGE_MAX_BYTES = 64 * 1024  # the largest message that all browsers accept
 AHEAD_MAX_BYTES = 1024 * 1024  # send() blocks while the send buffer holds more than this
@@ -39,18 +43,30 @@ def channel_options(
     }
 
 
+def _backlog_bytes(raw: Any) -> int:
+    return int(raw.bufferedAmount) + sum(
+        len(chunk.user_data)
+        for queue in ("_outbound_queue", "_sent_queue")
+        for chunk in getattr(raw.transport, queue, ())
+        if chunk.stream_id == raw.id
+    )
+
+
 class Channel:
     """A data channel. It stays open until either side closes it, or the connection breaks.
 
     `async for message in channel` iterates over messages until the channel is closed. Messages are
     str or bytes, as they were sent, and by default all arrive, in order. `raw` is aiortc's
-    RTCDataChannel.
+    RTCDataChannel. For data of any size, use send_bytes() and receive_bytes().
 
     Once the channel has closed, `close_reason` is None if either program has closed the channel or
     its client. Otherwise, it is an AuroraLinkError whose `code` names the cause.
     """
 
-    def __init__(self, peer_id: str, raw: Any, closed: Callable[[Channel], None]) -> None:
+    def __init__(
+        self, peer_id: str, raw: Any, closed: Callable[[Channel], None],
+        transfers: Transfers | None = None,
+    ) -> None:
         self.peer_id = peer_id
         self.label: str = raw.label
         self.raw = raw
@@ -58,6 +74,8 @@ class Channel:
         self._told_closed = closed
         self._arrived: asyncio.Queue[str | bytes | None] = asyncio.Queue()
         self._closing: asyncio.Future[None] | None = None
+        self._transfers = transfers or Transfers(peer_id, lambda *_: None)
+        self._sender, self._receiver = self._transfers.add_parent(raw, self._transfer_error)
         raw.on("message", self._arrived.put_nowait)
         raw.on("close", self.end)
 
@@ -93,6 +111,47 @@ class Channel:
         code = self.close_reason.code if self.close_reason else None
         return AuroraLinkError(f"{self.peer_id}: the channel is closed", code)
 
+    async def send_bytes(
+        self, data: Any, description: Any = None, on_progress: OnProgress = None
+    ) -> None:
+        """Sends data of any size, and returns once the other side's receive_bytes() has all of it.
+        Transfers run one at a time, and are reliable even if the channel is not.
+
+        data: any buffer, such as bytes or a numpy array. Do not change it until this returns.
+        description: any JSON value of up to 16 KiB, such as a file's name or a tensor's shape.
+        on_progress: a function that is called with a Progress from time to time.
+
+        Cancel the task to cancel the transfer on both sides. Raises AuroraLinkError, whose `code`
+        is "too-large", "cancelled", "nonsense", "refused" if the other client is too old, or that
+        of `close_reason` or else "unavailable" if the channel closes.
+        """
+        check_on_progress(on_progress)
+        description = copy_description(description)
+        with bytes_of(data) as view:
+            if not self.is_open:
+                raise self._transfer_error()
+            if not self._transfers.is_supported:
+                text = f"{self.peer_id}: the peer needs Aurora 1.10.0 or later for transfers"
+                raise AuroraLinkError(text, "refused")
+            await self._sender.send(view, description, on_progress)
+
+    async def receive_bytes(
+        self, max_bytes: float = MAX_BYTES, on_progress: OnProgress = None
+    ) -> Transfer:
+        """Returns the `data` and `description` of the other side's next send_bytes(). A transfer
+        of more than `max_bytes` fails on both sides with the code "too-large". Progress,
+        cancellation and errors are as for send_bytes()."""
+        check_max_bytes(max_bytes)
+        check_on_progress(on_progress)
+        if not self.is_open:
+            raise self._transfer_error()
+        return await self._receiver.receive(max_bytes, on_progress)
+
+    def _transfer_error(self) -> AuroraLinkError:
+        error = self._closed_error()
+        error.code, error.__cause__ = error.code or "unavailable", self.close_reason
+        return error
+
     def __aiter__(self) -> Channel:
         return self
 
@@ -127,13 +186,10 @@ class Channel:
             await asyncio.sleep(LOOK_S)
 
     def _unacknowledged_bytes(self) -> int:
-        transport = self.raw.transport
-        return int(self.raw.bufferedAmount) + sum(
-            len(chunk.user_data)
-            for queue in ("_outbound_queue", "_sent_queue")
-            for chunk in getattr(transport, queue, ())
-            if chunk.stream_id == self.raw.id
-        )
+        """Includes the replies to transfers, since their sender fails without the last one."""
+        replies = self._receiver.raw
+        has_replies = replies is not None and replies.readyState == "open"
+        return _backlog_bytes(self.raw) + (_backlog_bytes(replies) if has_replies else 0)
 
     def end(self) -> None:
         """Called by aiortc when the channel is closed."""

@@ -85,6 +85,8 @@ class Streams:
     - Our reset is repeated until the peer responds. aiortc sends it once, and if it is lost, no
       channel of that connection ever closes.
     - A stream is not reused at once, because the peer's reset would close the new channel.
+    - Our reset discards the stream's send buffer. aiortc would send it afterwards, and the next
+      channel on that stream would receive it.
     """
 
     def __init__(
@@ -93,6 +95,7 @@ class Streams:
         self.half_closed: set[int] = set()  # streams that only one side has reset
         self._transport, self._on_reset, self._on_abort = transport, on_reset, on_abort
         self._deferred: Any = None
+        self._was_reliable: dict[int, bool] = {}  # for the streams that we have reset
         self._repeating: asyncio.Future[None] | None = None
         self._handle_chunk = transport._receive_chunk
         self._handle_param = transport._receive_reconfig_param
@@ -122,16 +125,31 @@ class Streams:
             await self._handle_param(param)
             self._on_reset()
 
+    def _discard_buffered(self, streams: list[int]) -> None:
+        queue = self._transport._data_channel_queue
+        kept = [entry for entry in queue if entry[0].id not in streams]
+        queue.clear()
+        queue.extend(kept)
+
     def _is_early(self, reset: Any) -> bool:
         """Only reliable channels wait, because the data of others may never arrive."""
         return not uint32_gte(self._transport._last_received_tsn, reset.last_tsn) and any(
-            raw is not None and raw.maxRetransmits is None and raw.maxPacketLifeTime is None
-            for raw in map(self._transport._data_channels.get, reset.streams)
+            map(self._is_reliable, reset.streams)
         )
+
+    def _is_reliable(self, stream_id: int) -> bool:
+        """aiortc forgets a channel once our own reset is confirmed. Data that arrived after the
+        peer's reset would then block the next channel on that stream."""
+        raw = self._transport._data_channels.get(stream_id)
+        if raw is None:
+            return self._was_reliable.get(stream_id, False)
+        return raw.maxRetransmits is None and raw.maxPacketLifeTime is None
 
     async def _send_param(self, param: Any) -> None:
         if isinstance(param, sctp.StreamResetOutgoingParam):
             self.half_closed ^= set(param.streams)
+            self._was_reliable.update({one: self._is_reliable(one) for one in param.streams})
+            self._discard_buffered(param.streams)
             self.stop_repeating()
             self._repeating = asyncio.ensure_future(self._repeat(param))
         await self._transmit_param(param)
