@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* figure.js - draws the cluster's history on one time axis: peers, nodes, arrivals and departures,
- * requests
+ * requests, pages and calls
  *
  * The column on the right shows the values at the pointer, or the latest ones. */
 import { byId, make, say } from '../pages/dom.js';
@@ -8,6 +8,7 @@ import { livesOf } from './lives.js';
 import { card } from './parts.js';
 import { nodeName, serviceName, shown } from './phrase.js';
 import { area, bars, periodsOf, plot, stacked } from './plots.js';
+import { connectTime } from './site_counts.js';
 import { clock, count, duration, hueOf, moment, timeOf } from '../pages/words.js';
 
 const MINUTE_MS = 60000;
@@ -25,8 +26,13 @@ const TICKS_MAX = 8;
 const OTHER_HUE = 'var(--line-strong)';
 const PEERS_PX = 168;
 const BARS_PX = 54;
+const REQUESTS_PX = 78;
 const LANES_MAX = 12;
 const CURVES_MAX = 10;
+/** The label, key and colour of each outcome of calls, from the bottom of the stack. */
+const CALL_OUTCOMES = [['Failed', 'failed', 'var(--bad)'], ['Relayed', 'relayed', 'var(--hue-1)'],
+                       ['Direct', 'direct', OTHER_HUE]];
+const CALLS_PX = 104;
 
 /** State of the figure. `range` is a key of RANGES: until the user chooses one, the shortest that
  * contains all samples. `at` is the index of the sample whose values are shown, or -1 for the
@@ -51,7 +57,7 @@ function valuesOf(samples, valueOf) {
 
 /* The latest sample is shorter than the others, so only rates can be compared. */
 function rateOf(sample, key) {
-  return (1000 * sample[key]) / (sample.to - sample.from);
+  return (1000 * (sample[key] ?? 0)) / (sample.to - sample.from);
 }
 
 function mostOf(...lists) {
@@ -161,13 +167,44 @@ function movesRow(samples, seconds) {
 function requestsRow(samples) {
   const values = valuesOf(samples, (sample) => rateOf(sample, 'requests'));
   const refused = valuesOf(samples, (sample) => rateOf(sample, 'refused'));
-  const place = { base: BARS_PX, height: 4 - BARS_PX };
+  const unauthorized = valuesOf(samples, (sample) => rateOf(sample, 'unauthorized'));
+  const both = refused.map((rate, at) => rate + unauthorized[at]);
+  const most = mostOf(values, both);
+  const place = { base: REQUESTS_PX, height: 4 - REQUESTS_PX };
   return [
     labelled('Requests', 'per second, this node'),
-    make('div', { class: 'plot' }, plot(BARS_PX, 'Total and rejected requests per second',
-      bars(figure.slots, values, mostOf(values), { ...place, hue: 'var(--line-strong)' }),
-      bars(figure.slots, refused, mostOf(values), { ...place, hue: 'var(--bad)' }))),
-    readout(['Total', 'requests', OTHER_HUE], ['Rejected', 'refused', 'var(--bad)']),
+    make('div', { class: 'plot' }, plot(REQUESTS_PX,
+      'Requests per second: total, over a limit, and with refused credentials',
+      bars(figure.slots, values, most, { ...place, hue: 'var(--line-strong)' }),
+      bars(figure.slots, both, most, { ...place, hue: 'var(--hue-4)' }),
+      bars(figure.slots, refused, most, { ...place, hue: 'var(--bad)' }))),
+    readout(['Total', 'requests', OTHER_HUE], ['Over a limit', 'refused', 'var(--bad)'],
+            ['Denied (401, 403)', 'unauthorized', 'var(--hue-4)']),
+  ];
+}
+
+function pagesRow(samples) {
+  const pages = valuesOf(samples, (sample) => sample.pages);
+  const peak = mostOf(pages).toLocaleString('en');
+  return [
+    labelled('Open pages', 'this node'),
+    make('div', { class: 'plot' }, plot(BARS_PX, `Open pages, peak ${peak}`,
+      area(figure.slots, stacked([pages])[0], mostOf(pages), BARS_PX, 'var(--accent)')),
+         make('span', { class: 'most' }, peak)),
+    readout(['Pages', 'pages', 'var(--accent)']),
+  ];
+}
+
+function callsRow(samples, seconds) {
+  const bands = stacked(CALL_OUTCOMES.map(([, key]) => (
+    valuesOf(samples, ({ calls }) => calls?.[key]))));
+  const most = mostOf(bands.at(-1).high);
+  return [
+    labelled('Calls', `per ${duration(seconds)}, this node`),
+    make('div', { class: 'plot' }, plot(CALLS_PX, 'Direct, relayed and failed calls',
+      ...bands.map((band, at) => area(figure.slots, band, most, CALLS_PX, CALL_OUTCOMES[at][2]))),
+         make('span', { class: 'most' }, most.toLocaleString('en'))),
+    readout(...[...CALL_OUTCOMES].reverse(), ['Median to connect', 'connect']),
   ];
 }
 
@@ -231,6 +268,8 @@ export function drawFigure(cluster) {
     rangeButtons(),
     make('button', { type: 'button', class: 'quiet', id: 'save-csv' }, 'Save as CSV'),
   ], make('div', { class: 'time' }, ...peersRow(samples), ...nodesRow(cluster, from, to),
+          ...(known.some(({ calls }) => calls)
+            ? [...pagesRow(samples), ...callsRow(samples, seconds)] : []),
           ...movesRow(samples, seconds), ...requestsRow(samples),
           ...(['jobs', 'messages'].every((name) => cluster.status.disabled.includes(name)) ? []
             : workRow(samples)),
@@ -251,7 +290,10 @@ export function drawFigure(cluster) {
 function valueOf(sample, key) {
   const name = key.replace(/^archetype /, '');
   if (name !== key) return peersIn(name)(sample)?.toLocaleString('en') ?? '–';
-  if (key === 'requests' || key === 'refused')
+  if (key === 'connect') return connectTime(sample.calls, 0.5);
+  if (CALL_OUTCOMES.some(([, outcome]) => outcome === key))
+    return (sample.calls?.[key] ?? 0).toLocaleString('en');
+  if (['requests', 'refused', 'unauthorized'].includes(key) && key in sample)
     return rateOf(sample, key).toFixed(1);
   return sample[key]?.toLocaleString('en') ?? '–';
 }
@@ -301,7 +343,11 @@ export function csvOf() {
                 'jobs', 'mean_ms'];
   /* Spreadsheets run cells that begin with one of these as a formula. */
   const cell = (name) => `"${name.replace(/^[=+\-@]/, "'$&").replaceAll('"', '""')}"`;
-  return [[...keys, ...names.map(cell)].join(), ...samples.map((sample) => [
+  /* These come last, so that the columns of earlier releases keep their positions. */
+  const last = ['unauthorized', ...(samples.some(({ calls }) => calls)
+    ? ['pages', ...CALL_OUTCOMES.map(([, key]) => key)] : [])];
+  return [[...keys, ...names.map(cell), ...last].join(), ...samples.map((sample) => [
     ...keys.map((key) => sample[key] ?? ''), ...names.map((name) => peersIn(name)(sample) ?? ''),
+    ...last.map((key) => sample[key] ?? sample.calls?.[key] ?? ''),
   ].join())].join('\n');
 }

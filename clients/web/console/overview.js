@@ -7,6 +7,7 @@ import { toldLately } from './happened.js';
 import { adviceBox, card, eventList, headline, muted } from './parts.js';
 import { phrase, plain } from './phrase.js';
 import { problemsCards } from './problems.js';
+import { siteCards } from './site_card.js';
 import { tokenForm } from './token_form.js';
 import { agreement, findings } from './verdict.js';
 import { hasNewWarnings, warningsCard } from './warning_list.js';
@@ -56,7 +57,8 @@ export const overview = {
     if (isVisitorError(cluster.failure?.error)) return { title, nodes: [node, newHere('demo')] };
     if (!cluster.status) return { title, nodes: [node] };
     return { title, nodes: [
-      node, ...problemsCards(cluster.problemList), ...warningsOf(cluster), drawFigure(cluster),
+      node, ...problemsCards(cluster.problemList), ...warningsOf(cluster), ...siteCards(cluster),
+      drawFigure(cluster),
       make('div', { class: 'columns' }, happenedCard(cluster),
            make('div', {}, ...clientsOf(cluster), newHere()))] };
   },

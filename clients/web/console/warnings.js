@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-/* warnings.js - collects each node's recent warnings and errors
+/* warnings.js - collects each node's recent warnings and errors, and its counts of pages and calls
  *
  * They are part of a node's GET /v1/status. A browser often cannot reach the other nodes, so the
  * page then requests their reports through the cluster. */
+import { siteCountsOf } from './site_counts.js';
 
 /** @typedef {{event: string, level: string, message: string, age_seconds: number,
  *   fields?: Record<string, string|number>}} Warning an item of `warnings` in GET /v1/status */
 /** @typedef {{id: string, name: string, state: string, protocol: number, self: boolean}} Member */
-/** @typedef {{at: number, list?: Warning[], problem?: string}} Report what a node has reported at
- * the time `at`, or why it has not */
+/** @typedef {{at: number, list?: Warning[], site?: import('./site_counts.js').SiteCounts,
+ *   problem?: string}} Report what a node has reported at the time `at`, or why it has not */
 
 const REPORTS_MAX = 8; /* per round */
 /* Each report contains all members, so a round in a large cluster has fewer reports. */
@@ -27,9 +28,12 @@ export class Warnings {
     this.#request = request;
   }
 
-  /** @param {{id: string, warnings?: Warning[]}} status any node's response to GET /v1/status */
-  note({ id, warnings: list }) {
-    this.#reports.set(id, { at: Date.now(), list, problem: list ? undefined : NO_WARNINGS_FIELD });
+  /** @param {{id: string, warnings?: Warning[]} & import('./site_counts.js').SiteStatus} status
+   *   any node's response to GET /v1/status */
+  note(status) {
+    const { id, warnings: list } = status;
+    this.#reports.set(id, { at: Date.now(), list, site: siteCountsOf(status),
+                            problem: list ? undefined : NO_WARNINGS_FIELD });
   }
 
   /** @param {Member} member @returns {Report} */

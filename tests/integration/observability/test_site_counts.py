@@ -8,6 +8,7 @@ import pytest
 import websockets
 
 from harness import wait_until
+from releases import RELEASES, TODAY, program
 from visitor_site import HEADERS_OPTION, Site
 
 NO_PATH = json.dumps({"type": "call", "outcome": "failed", "reason": "no-path"})
@@ -21,7 +22,7 @@ async def test_pages_are_counted_up_to_the_limit_that_refuses_them(cluster):
     async with Site(cluster, "--http-connections", "16") as site:
         node, admin = site.node, {HEADERS_OPTION: {"X-Api-Key": site.admin}}
         url, origin = f"ws://{node.http}/v1/connect", f"http://{node.http}"
-        program = await site.stack.enter_async_context(websockets.connect(url, **admin))
+        other = await site.stack.enter_async_context(websockets.connect(url, **admin))
         page = await site.stack.enter_async_context(websockets.connect(url, origin=origin, **admin))
         limit = node.get("/v1/status").json()["limits"]["streams"]
         for number in range(limit - 2):
@@ -38,7 +39,7 @@ async def test_pages_are_counted_up_to_the_limit_that_refuses_them(cluster):
 
         await asyncio.to_thread(wait_until, lambda: shows(limit - 1, limit), 10, "all are counted")
         assert latest_sample(node)["pages"] == limit - 1
-        await program.close()
+        await other.close()
         await page.close()
         await asyncio.to_thread(wait_until, lambda: shows(limit - 2, limit - 2), 10, "two left")
 
@@ -80,3 +81,20 @@ async def test_history_counts_refused_credentials_across_a_restart(cluster):
         node.start()
         node.session.headers["X-Api-Key"] = site.admin
         assert latest_sample(node)["unauthorized"] == before + 2
+
+
+@pytest.mark.extended("builds an earlier release")
+async def test_history_with_calls_survives_a_rollback(cluster):
+    old = next(release for release in RELEASES if release.version == "1.9.0")
+    (node,) = cluster.start(1)
+    async with websockets.connect(f"ws://{node.http}/v1/connect") as socket:
+        await socket.send(NO_PATH)
+        await socket.send('{"type":"register","peer_id":"p","port":0}')
+        await socket.recv()
+    wait_until(lambda: latest_sample(node)["came"] == 1, 10, "the peer is counted")
+    assert latest_sample(node)["calls"]["failed"] == 1
+    for release in (old, TODAY):
+        node.stop()
+        node.program = program(release)
+        node.start()
+        assert latest_sample(node)["came"] >= 1, release
