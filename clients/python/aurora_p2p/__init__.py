@@ -28,6 +28,7 @@ from .errors import (
 from .identity import Identity
 from .peer import PeerInfo
 from .receiving import AsyncReceivedMessage, ReceivedMessage
+from .room import Room
 from .transfer_messages import Progress, Transfer
 from .version import __version__
 from .watch import PeerEvent, Watch
@@ -56,6 +57,7 @@ __all__ = [
     "Progress",
     "ReceivedMessage",
     "Response",
+    "Room",
     "Transfer",
     "Watch",
     "__version__",

@@ -16,6 +16,7 @@ from dataclasses import dataclass
 from typing import Any, AsyncGenerator, AsyncIterator, Awaitable, Callable, Coroutine, Hashable
 from typing import MutableMapping, TYPE_CHECKING, TypeVar, cast
 
+from .call_reports import send_report
 from .channel import Channel, channel_options
 from .client import AuroraP2PClient
 from .confirmation import Confirmation
@@ -27,6 +28,9 @@ from .life import State
 from .loop import aside, awaited, closed_on_error, like, part_of
 from .peer import PeerInfo
 from .receiving import AsyncReceivedMessage
+from .room import Room
+from .rooms import Rooms, group_of
+from .transport import Transport
 from .watch import Event, Watch
 
 if TYPE_CHECKING:
@@ -69,6 +73,7 @@ class AsyncAuroraP2PClient(Hearer):
         self._loop: asyncio.AbstractEventLoop | None = None
         self._busy: MutableMapping[Hashable, asyncio.Event] = weakref.WeakValueDictionary()
         self._calls: Calls | None = None
+        self._rooms: Rooms | None = None
         self._is_ending = False
 
     peer_id: str = part_of("sync", "peer_id", "This peer's ID.")
@@ -177,19 +182,59 @@ class AsyncAuroraP2PClient(Hearer):
             raise AuroraError("connect: call register() first; the other peer needs your ID")
         return await self._calling().connect(peer_id, timeout, options)
 
+    async def join_room(self, name: str) -> Room:
+        """Joins a room, and keeps one WebRTC channel to each other member. Anyone who knows the
+        name can join, so use a random one. A member needs no registered peer:
+
+            async with AsyncAuroraP2PClient(url, auto_register=False) as client:
+                room = await client.join_room(name)
+                room.on("join", greet)
+
+        Lasts until room.leave(), stop() or close(). Needs aiortc. Raises AuroraError.
+        """
+        group, servers = group_of(name), self._calling().servers
+        if self._rooms is None:
+            from .calls import Calls  # _calling() has checked that aiortc is installed
+
+            self._rooms = Rooms(self, functools.partial(Calls, servers=servers))
+        return await self._rooms.join(group)
+
     def _calling(self) -> Calls:
         if self._calls is None:
             try:
-                from .calls import Calls
+                from .calls import Calls, ice_servers
             except ImportError as error:
                 raise AuroraLinkError(
                     "WebRTC requires aiortc: apt-get install python3-aiortc, or pip install aiortc",
                     "no-webrtc",
                 ) from error
-            self._calls = Calls(self)
+            fetch = functools.partial(self.sync._nodes.ask, "GET", "/v1/ice")
+            self._calls = Calls(self._transport(), ice_servers(lambda: self._run(fetch)))
         loop = asyncio.get_running_loop()
         self.sync._signalled = functools.partial(_soon, loop, self._calls.receive)
         return self._calls
+
+    def _transport(self) -> Transport:
+        """The event `on_connection` reports channels that other peers have opened. Without a
+        callback for it, the client refuses them."""
+        listeners = self._callbacks.listed["on_connection"]
+
+        def announce(channel: Channel) -> None:
+            if not listeners:
+                channel.close()
+            self._callbacks.fire("on_connection", channel)
+
+        return Transport(
+            own_id=lambda: self.peer_id,
+            send=lambda peer_id, signal: self.send(peer_id, {"rtc": signal}),
+            accepts=lambda _, is_awaited: is_awaited or bool(listeners),
+            announce=announce,
+            report=self._report_call,
+        )
+
+    def _report_call(self, report: dict[str, Any]) -> None:
+        if self.sync._reports_calls:
+            self.sync._loop.soon(functools.partial(send_report, self.sync._life.keeper, report))
 
     async def connect_to_peer(self, peer: PeerInfo, timeout: float = 10) -> Link:
         """Connects to a peer by TCP, and returns asyncio's reader and writer. Raises
@@ -268,8 +313,10 @@ class AsyncAuroraP2PClient(Hearer):
         except asyncio.CancelledError as error:
             fault = error  # re-raise it only after the client has shut down cleanly
         if self._calls is not None:
-            await self._calls.close()
-            self._calls = None
+            calls = self._calls
+            await asyncio.gather(*(one.close() for one in (calls, self._rooms) if one is not None))
+            calls.servers.close()
+            self._calls = self._rooms = None
         self._is_ending = True
         end = functools.partial(self.sync._end, leaves)
         ended = asyncio.wrap_future(aside(end, "aurora-end"))

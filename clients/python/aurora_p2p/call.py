@@ -18,6 +18,7 @@ import aiortc
 import aiortc.sdp
 
 from . import peer_connection
+from .call_reports import success_report
 from .channel import Channel
 from .errors import AuroraError, AuroraLinkError, log
 from .loop import spawn
@@ -71,6 +72,7 @@ class Call:
     is_incoming: bool
     relays: Any  # the first offer's field of that name
     tried_hosts: list[str]  # relays that earlier sessions of the same attempt have used
+    dialled_at: float | None = None  # when connect() was called; None once the call is reported
     is_started: bool = False
     is_answered: bool = False
     is_stalled: bool = False  # an incoming call that is taking too long
@@ -305,8 +307,12 @@ class Call:
         channel = self._keep(raw)
         if opening.cancelled():
             channel.close()  # not earlier, because aiortc cannot close a channel that is opening
-        else:
-            opening.set_result(channel)
+            return
+        opening.set_result(channel)
+        if self.dialled_at is not None:
+            connect_s, self.dialled_at = time.monotonic() - self.dialled_at, None
+            is_relayed = peer_connection.is_relayed(self._connection)
+            self._calls.transport.report(success_report(is_relayed, connect_s))
 
     def _keep(self, raw: Any) -> Channel:
         channel = Channel(self.peer_id, raw, self._closed, self._transfers)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""All WebRTC calls of one client: which sessions start, and which one connect() uses.
+"""All WebRTC calls of one client or room: which sessions start, and which one connect() uses.
 
 docs/reference/webrtc.md has the rules, which the web client shares.
 """
@@ -11,17 +11,17 @@ import contextlib
 import functools
 import random
 import secrets
+import time
 from dataclasses import dataclass
-from typing import Any, Callable, Mapping, TYPE_CHECKING
+from typing import Any, Callable, Mapping
 
 from .call import CLOSED, UNKNOWN_SESSION, Call, Signal, round_of
+from .call_reports import failure_report
 from .channel import Channel
 from .errors import AuroraError, AuroraLinkError, log
 from .ice_servers import IceServers
 from .loop import Changing, spawn, wait_for
-
-if TYPE_CHECKING:
-    from .aio import AsyncAuroraP2PClient
+from .transport import Transport
 
 # How long after its answer a session may search for a path, by the value of `relays`.
 PATH_WAIT_S = {"none": 1.25, "one": 2.0}
@@ -44,21 +44,22 @@ class _Waiters:
 
     count: int = 0
     dialling: asyncio.Task[AuroraLinkError | None] | None = None
+    is_settled: bool = False  # the attempt has opened a channel, or its failure has been reported
+
+
+def ice_servers(fetch: Callable[[], Any]) -> IceServers:
+    """Returns a cache of /v1/ice, which a client shares with its rooms."""
+    return IceServers(lambda: Calls._past_rate_limit(fetch))
 
 
 class Calls(Changing):
-    """Runs in the program's event loop. The event `on_connection` reports channels opened by other
-    peers. Without a callback for it, the client refuses them."""
+    """Runs in the program's event loop."""
 
-    def __init__(self, client: AsyncAuroraP2PClient) -> None:
+    def __init__(self, transport: Transport, servers: IceServers) -> None:
         super().__init__()
-        fetch = functools.partial(client.sync._nodes.ask, "GET", "/v1/ice")
-        self.servers: IceServers = IceServers(
-            lambda: self._past_rate_limit(lambda: client._run(fetch))
-        )
+        self.transport, self.servers = transport, servers
         self.endings: set[asyncio.Task[None]] = set()  # tasks that close() waits for
         self._tasks: set[asyncio.Task[Any]] = set()  # tasks that close() cancels
-        self._client = client
         self._calls: dict[str, list[Call]] = {}  # by peer, oldest first
         self._incoming: list[Call] = []  # those without a channel yet, oldest first
         self._ended: dict[int, None] = {}  # hashes, since the other peer picks a session's length
@@ -90,8 +91,7 @@ class Calls(Changing):
 
     async def send(self, peer_id: str, session: str, fields: Signal) -> None:
         """Waits for the rate limit, and retries once if a node fails."""
-        data = {"rtc": {"session": session, **fields}}
-        send = functools.partial(self._client.send, peer_id, data)
+        send = functools.partial(self.transport.send, peer_id, {"session": session, **fields})
         try:
             await self._past_rate_limit(send)
         except AuroraError as error:
@@ -119,9 +119,14 @@ class Calls(Changing):
         is_short = timeout is not None and timeout < SHORT_TIMEOUT_S
         opening = asyncio.ensure_future(self._connect(peer_id, waiters, is_short, options))
         try:
-            return await wait_for(opening, timeout)
+            channel = await wait_for(opening, timeout)
+            waiters.is_settled = True
+            return channel
         except asyncio.TimeoutError:
-            raise self._timeout_error(peer_id, timeout) from None
+            error = self._timeout_error(peer_id, timeout)
+            if waiters.count == 1:  # otherwise, the attempt goes on
+                self._report_failure(peer_id, waiters, error)
+            raise error from None
         except asyncio.CancelledError:
             if opening.done() and not opening.cancelled() and not opening.exception():
                 opening.result().close()  # the program will never get this channel
@@ -136,7 +141,7 @@ class Calls(Changing):
     ) -> Channel:
         """Uses a call that is ready, or waits for one that is on its way, or dials. Only the
         failure of its own attempt fails a connect()."""
-        own = None
+        own, started_at = None, time.monotonic()
         while not self._is_closed:
             calls = [call for call in self._with_peer(peer_id) if call.is_viable]
             if ready := [call for call in calls if call.is_ready]:
@@ -145,16 +150,28 @@ class Calls(Changing):
             elif calls or (waiters.dialling and not waiters.dialling.done()):
                 await self.next_change()
             elif own is None:
-                own = waiters.dialling = spawn(self._dial(peer_id, is_short), self._tasks)
+                dialling = self._dial(peer_id, is_short, started_at)
+                own = waiters.dialling = spawn(dialling, self._tasks)
                 own.add_done_callback(lambda _: self.changed())
             elif error := own.result():
+                self._report_failure(peer_id, waiters, error)
                 raise error
             else:
                 own = None
                 await asyncio.sleep(REDIAL_S)
         raise AuroraLinkError(f"{peer_id}: closed", "aborted")
 
-    async def _dial(self, peer_id: str, is_short: bool) -> AuroraLinkError | None:
+    def _report_failure(self, peer_id: str, waiters: _Waiters, error: AuroraLinkError) -> None:
+        """Only the caller reports a failure, once for all connect() calls that share an attempt."""
+        is_callee = any(call.is_incoming and call.is_viable for call in self._with_peer(peer_id))
+        is_wanted = error.code != "unknown-peer" or self.transport.reports_unknown_peers
+        if waiters.dialling and is_wanted and not (waiters.is_settled or is_callee):
+            waiters.is_settled = True
+            self.transport.report(failure_report(error))
+
+    async def _dial(
+        self, peer_id: str, is_short: bool, started_at: float
+    ) -> AuroraLinkError | None:
         """Tries a session without relays, and then one for each TURN host, because a relay that
         responds may still forward nothing. Returns an error if dialling again is pointless."""
         await self.servers.refresh()
@@ -164,7 +181,7 @@ class Calls(Changing):
         for relays in [*plan, None]:
             if self._is_closed or any(call.is_viable for call in self._with_peer(peer_id)):
                 return None
-            call = Call(self, peer_id, secrets.token_hex(8), False, relays, tried_hosts)
+            call = Call(self, peer_id, secrets.token_hex(8), False, relays, tried_hosts, started_at)
             self._calls.setdefault(peer_id, []).append(call)
             call.start()
             await self.until(lambda: call.is_answered or call.is_ended)
@@ -209,6 +226,8 @@ class Calls(Changing):
         is_first_offer = description.get("type") == "offer" and round_of(signal) in (None, 1)
         if not is_first_offer or hash((sender, session)) in self._ended:
             self.send_end(sender, session, UNKNOWN_SESSION)
+        elif not self.transport.accepts(sender, sender in self._waiters):
+            self.send_end(sender, session, "not accepting connections")
         elif self._resolve_crossing(sender):
             self._accept(sender, session, signal)
         else:
@@ -219,16 +238,13 @@ class Calls(Changing):
         clients in all languages agree. An offer that we have not sent yet always loses."""
         for call in self._with_peer(sender):
             if not call.is_incoming and not call.is_answered:
-                if call.description and self._client.peer_id.encode() > sender.encode():
+                if call.description and self.transport.own_id().encode() > sender.encode():
                     call.repeat()
                     return False
                 call.end()
         return True
 
     def _accept(self, sender: str, session: str, offer: Signal) -> None:
-        if not self._client._callbacks.listed["on_connection"] and sender not in self._waiters:
-            self.send_end(sender, session, "not accepting connections")
-            return
         earlier = [call for call in self._with_peer(sender) if call in self._incoming]
         if len(earlier) >= INCOMING_PER_CALLER_MAX:
             earlier[0].end()
@@ -270,9 +286,9 @@ class Calls(Changing):
 
     def announce(self, channel: Channel) -> None:
         """Reports a channel that the other peer has opened."""
-        if self._is_closed or not self._client._callbacks.listed["on_connection"]:
+        if self._is_closed:
             channel.close()
-        self._client._callbacks.fire("on_connection", channel)
+        self.transport.announce(channel)
 
     # --- Ending calls ---
 
@@ -309,6 +325,5 @@ class Calls(Changing):
                 spawn(call.close(), self.endings)
         while self.endings:
             await asyncio.wait(set(self.endings))
-        self.servers.close()
         for task in self._tasks:
             task.cancel()

@@ -91,6 +91,7 @@ class AuroraP2PClient(Asker, Messenger, Linker):
         weight: int | None = None,
         api_key_file: str | os.PathLike[str] | None = None,
         permanent: bool = False,
+        report_calls: bool = True,
     ) -> None:
         """
         discovery_url: the URL of a node, or several (a list, or a comma-separated string). Default:
@@ -129,6 +130,8 @@ class AuroraP2PClient(Asker, Messenger, Linker):
             access token. Default: AURORA_API_KEY_FILE.
         permanent: keeps a peer with a `check` registered for however long that fails, until it is
             deregistered. Has no effect once the client has a WebSocket, as for start_heartbeat().
+        report_calls: whether AsyncAuroraP2PClient reports the outcome of each WebRTC call to its
+            node, for the node's metrics. A report has no IDs or addresses.
         """
         self._is_local = discovery_url is LOCAL_NODE and endpoints is None
         has_url = self._is_local or discovery_url is not LOCAL_NODE
@@ -165,6 +168,7 @@ class AuroraP2PClient(Asker, Messenger, Linker):
         seconds, api_key = arguments.seconds("timeout", timeout), arguments.api_key_of(api_key)
         self._nodes = Nodes(urls, verify, seconds, api_key, api_key_file)
         self._deregister_on_stop = deregister_on_stop
+        self._reports_calls = bool(report_calls)
         self._is_named = bool(peer_id or key)
         self._callbacks = Callbacks()
         self._signalled: Callable[[str, dict[str, Any]], Any] | None = None
@@ -189,6 +193,7 @@ class AuroraP2PClient(Asker, Messenger, Linker):
         """Creates everything that has threads or connections, without references that would keep
         this object from being garbage-collected."""
         self._is_listening_later = False
+        self._room_groups = {}
         self._listener: Listener | None = None
         self._mailbox = Mailbox(weakly(self._deliver))
         # The inbox still needs the peer's id in _abandon, when this object is gone.

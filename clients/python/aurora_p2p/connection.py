@@ -102,6 +102,7 @@ class Connection:
         self.url = url
         self.fault: AuroraError | None = None
         self.is_leaving = False  # the node is stopping, and ignores new jobs
+        self.takes_call_reports = False
         self.room = asyncio.Semaphore(UNDER_WAY_MAX)
         self._link = link
         self._heard = heard
@@ -259,6 +260,8 @@ class Connection:
 
     async def _hear(self, message: Message) -> None:
         kind = str(message.get("type"))
+        if kind in ("registered", "joined") and message.get("call_reports") is True:
+            self.takes_call_reports = True
         if kind == "error":
             await self._hear_error(message)
         elif kind in NAMED_ANSWERS or kind in ANSWERS:

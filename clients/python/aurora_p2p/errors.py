@@ -14,6 +14,8 @@ import requests
 
 log = logging.getLogger("aurora.p2p")  # shared by all modules
 
+ROOM_PREFIX = "aurora-room-"  # of the groups whose names are the secrets of rooms
+
 
 def redacted(url: str) -> str:
     """Hides access tokens by their form, because a mistyped URL can have one anywhere."""

@@ -141,6 +141,7 @@ class IceServers:
         self._servers: list[Server] = []
         self._expires_at = -math.inf
         self._loading: asyncio.Future[None] | None = None
+        self._warned_of: str | None = None
 
     async def refresh(self) -> None:
         """Updates a list that has expired. Concurrent calls share one request."""
@@ -156,7 +157,12 @@ class IceServers:
             servers = list(_parse(response["ice_servers"]))
         except (AuroraError, KeyError, TypeError) as error:
             self.no_relay_because = str(error)  # peers on the same network can still connect
+            if not self._servers and self._warned_of != str(error):
+                self._warned_of = str(error)
+                log.warning("calls have no STUN or TURN servers, so they may fail between "
+                            "networks: /v1/ice failed: %s", error)
             return
+        self._warned_of = None
         self.no_relay_because = str(response.get("no_turn_because") or "none is registered")
         if self._servers:  # calls that do not wait for the probe need the new credentials
             self._servers = servers

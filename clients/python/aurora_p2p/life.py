@@ -29,7 +29,7 @@ from typing import Any, Awaitable, Callable, Literal
 from .arguments import DEFAULT_PORT
 from .confirmation import Confirmation, confirmation_in, write
 from .connection import Connection, Unheard
-from .errors import AuroraError, AuroraRefused, AuroraStopped, AuroraUnavailable, log
+from .errors import ROOM_PREFIX, AuroraError, AuroraRefused, AuroraStopped, AuroraUnavailable, log
 from .keeper import Keeper
 from .loop import now_s, wait_for, within
 from .nodes import Message, Nodes
@@ -553,7 +553,8 @@ class Life:
             except AuroraRefused as error:
                 if error.may_succeed_elsewhere:
                     raise
-                log.warning("group %s: could not rejoin: %s", group, error)
+                shown = f"{ROOM_PREFIX}..." if group.startswith(ROOM_PREFIX) else group
+                log.warning("group %s: could not rejoin: %s", shown, error)
 
     async def beat(self) -> None:
         """Sends a heartbeat, or registers the peer if it is not registered yet or has changed."""

@@ -43,6 +43,7 @@ class Messenger(Finder):
     _inbox: Inbox
     _receiver: Receiver
     _signalled: Callable[[str, dict[str, Any]], Any] | None
+    _room_groups: dict[str, Callable[[Message], Any]]  # their messages bypass the callbacks
 
     # --- Messages to individual peers ---
 
@@ -197,6 +198,9 @@ class Messenger(Finder):
         """Passes a message to the program's callback. Runs in the mailbox's thread."""
         sender, data, group = message.get("from"), message.get("data"), message.get("group")
         signal = _signal_of(data)
+        if group is not None and (relay := self._room_groups.get(group)) is not None:
+            relay(message)
+            return
         if group is not None and group not in self._callbacks.of_groups:
             return  # the program has just left the group
         if "confirm" in message:
@@ -300,3 +304,19 @@ class Messenger(Finder):
         delivered."""
         answer = await self._ask(timeout, "publish", {"group": group, "data": data})
         return int(answer.get("members") or 0)
+
+    async def _subscribe(self, group: str, relay: Callable[[Message], Any]) -> None:
+        """Joins a group of a room. Call _unsubscribe() even if this fails."""
+        self._room_groups[group] = relay
+        await self._ask(SEND_TIMEOUT_S, "join", {"group": group}, is_safe=True)
+        if group in self._room_groups:
+            self._life.groups.add(group)
+
+    async def _unsubscribe(self, groups: list[str]) -> None:
+        for group in groups:
+            self._room_groups.pop(group, None)
+            self._life.groups.discard(group)
+        connection = self._life.keeper.connection
+        if connection is not None:
+            for leaving in [connection.ask("leave", {"group": group}) for group in groups]:
+                await within(self._nodes.timeout, leaving, self._life.why_not)

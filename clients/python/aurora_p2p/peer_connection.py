@@ -77,6 +77,17 @@ def is_closed_by_peer(connection: Any) -> bool:
     return ssl is not None and bool(ssl.get_shutdown() & RECEIVED_SHUTDOWN)
 
 
+def is_relayed(connection: Any) -> bool:
+    """True if either end of the selected pair is a relay. A remote relay counts as peer-reflexive
+    if its first packet has overtaken its candidate, so this compares addresses."""
+    ice = connection.sctp.transport.transport._connection
+    relays = {(one.host, one.port) for one in ice.remote_candidates if one.type == "relay"}
+    return any(
+        pair.local_candidate.type == "relay" or pair.remote_addr in relays
+        for pair in ice._nominated.values()
+    )
+
+
 class Streams:
     """Repairs how aiortc closes channels. To close one, each side resets its stream (RFC 6525).
 

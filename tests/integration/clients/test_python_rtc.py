@@ -356,15 +356,20 @@ async def test_only_the_last_connect_to_give_up_ends_the_call(pair):
 
 
 @pytest.mark.parametrize("limit", ["INCOMING_STALL_S", "INCOMING_DEADLINE_S"])
-async def test_connect_dials_when_an_incoming_call_stalls_or_expires(pair, monkeypatch, limit):
+async def test_connect_dials_when_an_incoming_call_stalls_or_expires(
+    pair, monkeypatch, quick_repeats, limit
+):
     monkeypatch.setattr(calls, "INCOMING_STALL_S", 600)
     async with pair as (one, two):
         sent = tap(two, "lost")
+        deliver = one.sync._signalled
+        by_hand(one)  # the short limit must not apply to the new call
         with monkeypatch.context() as patch:
             patch.setattr(calls, limit, 0.3)
             two._calls.receive("one", offer("left", round=1)["rtc"])
             connecting = asyncio.ensure_future(two.connect("one", timeout=25))
             await until(lambda: any(signal["session"] != "left" for signal in sent))
+        one.sync._signalled = deliver
         await assert_works(await connecting, one)
 
 

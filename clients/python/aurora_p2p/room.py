@@ -1,0 +1,304 @@
+# SPDX-License-Identifier: Apache-2.0
+"""One member of a room, which keeps one channel to each other member.
+
+docs/reference/webrtc.md describes the protocol. The group's name admits anyone to the room, so it
+must never appear in logs or errors.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import functools
+import random
+import re
+import secrets
+from dataclasses import dataclass, field
+from typing import Any, Callable, Mapping, TYPE_CHECKING, TypeVar, overload
+
+from .channel import Channel, channel_options
+from .errors import AuroraArgumentError, AuroraError, AuroraRefused, AuroraStopped, log
+from .handlers import check_handler, complete_async
+from .loop import Changing, now_s, spawn, wait_for
+from .transport import Transport
+
+if TYPE_CHECKING:
+    from .calls import Calls
+    from .rooms import Rooms
+
+Callback = TypeVar("Callback", bound=Callable[[Channel], Any])
+
+LABEL = "aurora-room"
+MEMBER_ID = re.compile(r"[0-9a-f]{16}")
+CONNECT_TIMEOUT_S = 30.0
+# The delays before a member is contacted again. Only a channel that has lasted STABLE_S resets
+# them, so that a program which closes every channel at once causes no flood of calls.
+RETRY_MIN_S = 0.5
+RETRY_MAX_S = 30.0
+STABLE_S = 10.0
+HELLO_S = 60.0  # the mean interval; no event reports that a partition between nodes has ended
+ORDINARY_CODES = ("unknown-peer", "unavailable", "aborted")  # caused by members that leave
+
+
+def _jittered(seconds: float) -> float:
+    return seconds * random.uniform(0.75, 1.25)
+
+
+def _retry_s(failure_count: int) -> float:
+    return _jittered(min(RETRY_MAX_S, RETRY_MIN_S * 2.0 ** min(failure_count, 16)))
+
+
+async def _pause(changing: Changing, holds: Callable[[], Any], seconds: float) -> bool:
+    """Waits until holds() is true. Returns false after the timeout."""
+    with contextlib.suppress(asyncio.TimeoutError):
+        await wait_for(changing.until(holds), seconds)
+    return bool(holds())
+
+
+@dataclass(eq=False)
+class _Contact:
+    """Another member, with or without a channel."""
+
+    changing: Changing = field(default_factory=Changing)
+    channel: Channel | None = None
+    opened_at: float | None = None  # of the latest channel, until its loss has been handled
+    has_greeted: bool = False  # a hello has arrived since the last attempt began
+    has_warned: bool = False
+
+    async def wait(self, seconds: float) -> bool:
+        """Waits for a channel or a hello. Returns false after the timeout."""
+        return await _pause(
+            self.changing, lambda: self.opened_at is not None or self.has_greeted, seconds
+        )
+
+
+class Room:
+    """The result of AsyncAuroraP2PClient.join_room(). `member_id` is this member's random ID.
+    Leaving an `async with` block calls leave()."""
+
+    def __init__(self, rooms: Rooms, group: str) -> None:
+        self.member_id = secrets.token_hex(8)
+        self._rooms, self._group = rooms, group
+        self._contacts: dict[str, _Contact] = {}
+        self._callbacks: dict[str, list[Callable[[Channel], Any]]] = {"join": [], "leave": []}
+        self._tasks: set[asyncio.Task[None]] = set()  # tasks that leave() cancels
+        self._running_callbacks: set[asyncio.Task[None]] = set()
+        self._has_missed = False
+        self._missed = Changing()
+        self._leaving: asyncio.Future[None] | None = None
+        self._calls: Calls = rooms.create_calls(Transport(
+            own_id=lambda: self.member_id,
+            send=lambda member, signal: self._send(member, {"rtc": signal}),
+            accepts=lambda member, _: member < self.member_id,
+            announce=self._receive_channel,
+            report=rooms.report,
+            reports_unknown_peers=False,  # every departure ends with a call to an empty inbox
+        ))
+
+    @property
+    def members(self) -> dict[str, Channel]:
+        """The channels to the other members, by member ID. This is a copy, so a loop over it may
+        await."""
+        return {member: one.channel for member, one in self._contacts.items() if one.channel}
+
+    # --- Events ---
+
+    @overload
+    def on(self, event: str) -> Callable[[Callback], Callback]: ...
+
+    @overload
+    def on(self, event: str, callback: Callback) -> Callback: ...
+
+    def on(self, event: str, callback: Any = None) -> Any:
+        """Adds a function or coroutine function for the event "join" or "leave". It gets the
+        member's Channel, whose `peer_id` is the member's ID. A callback for "join" is also called
+        for the current members. Each call has its own task, so it may last as long as the channel.
+        Without a callback, this is a decorator."""
+        callbacks = self._callbacks_of(event)
+        if callback is None:
+            return functools.partial(self.on, event)
+        check_handler("callback", callback)
+        callbacks.append(callback)
+        if event == "join":
+            for channel in self.members.values():
+                spawn(_call(callback, channel), self._running_callbacks)
+        return callback
+
+    def off(self, event: str, callback: Callable[[Channel], Any] | None = None) -> None:
+        """Removes a callback, or all callbacks of the event if none is given."""
+        callbacks = self._callbacks_of(event)
+        callbacks[:] = [one for one in callbacks if callback is not None and one != callback]
+
+    def _callbacks_of(self, event: str) -> list[Callable[[Channel], Any]]:
+        if event not in ("join", "leave"):
+            raise AuroraArgumentError(f"event: {event!r} is unknown; expected join or leave")
+        return self._callbacks[event]
+
+    def _emit(self, event: str, channel: Channel) -> None:
+        for callback in self._callbacks[event]:
+            spawn(_call(callback, channel), self._running_callbacks)
+
+    # --- Messages ---
+
+    def _inbox_of(self, member: str) -> str:
+        return f"{self._group}-{member}"
+
+    async def _join(self) -> None:
+        # The inbox comes first, because the replies to a hello go there.
+        for group in (self._inbox_of(self.member_id), self._group):
+            await self._rooms.subscribe(group, self)
+            self._check_not_left()
+        await self._greet()
+        self._check_not_left()
+        spawn(self._keep_greeting(), self._tasks)
+
+    def _check_not_left(self) -> None:
+        if self._leaving is not None:
+            raise AuroraStopped("stopped")
+
+    async def _greet(self) -> None:
+        self._has_missed = False
+        await self._rooms.publish(self._group, {"member": self.member_id, "hello": True})
+
+    async def _keep_greeting(self) -> None:
+        failure_count = 0
+        while True:
+            delay_s = _retry_s(failure_count - 1) if failure_count else _jittered(HELLO_S)
+            await _pause(self._missed, lambda: self._has_missed, delay_s)
+            try:
+                await self._greet()
+                failure_count = 0
+            except AuroraError as error:
+                log.info("cannot send a hello to a room: %s; retrying", error)
+                failure_count += 1
+
+    async def _send(self, member: str, fields: Mapping[str, Any]) -> None:
+        message = {"member": self.member_id, **fields}
+        if await self._rooms.publish(self._inbox_of(member), message) == 0:
+            raise AuroraRefused("room", 404, "the member has left")
+
+    def _note_missed(self) -> None:
+        self._has_missed = True
+        self._missed.changed()
+
+    def _receive(self, message: Any) -> None:
+        """Handles a message from the room's group, or from our inbox."""
+        member = message.get("member") if isinstance(message, dict) else None
+        is_member = isinstance(member, str) and MEMBER_ID.fullmatch(member) is not None
+        if not is_member or member == self.member_id or self._leaving is not None:
+            return
+        member, signal = str(member), message.get("rtc")
+        if isinstance(signal, dict) and isinstance(signal.get("session"), str):
+            self._calls.receive(member, signal)
+        elif message.get("hello") is True:
+            contact = self._contact_of(member)
+            contact.has_greeted = True
+            contact.changing.changed()
+
+    # --- Channels ---
+
+    def _contact_of(self, member: str) -> _Contact:
+        if member not in self._contacts:
+            self._contacts[member] = _Contact()
+            spawn(self._keep_contact(member, self._contacts[member]), self._tasks)
+        return self._contacts[member]
+
+    async def _keep_contact(self, member: str, contact: _Contact) -> None:
+        """The rule: of two members without a channel, the smaller ID calls, and the larger one
+        sends a hello. After a failure or a lost channel, each repeats that with backoff, until
+        they have a channel or the other's inbox has no subscriber."""
+        failure_count = 0
+        while True:
+            if contact.opened_at is not None:
+                await contact.changing.until(lambda: contact.channel is None)
+                if now_s() - contact.opened_at >= STABLE_S:
+                    failure_count = 0
+                contact.opened_at, contact.has_greeted = None, False
+            else:
+                contact.has_greeted = False
+                error = await self._reach(member, contact)
+                if contact.opened_at is not None:
+                    continue
+                is_reply = error is None and failure_count == 0 and member < self.member_id
+                if is_reply:  # it needs no repeat, since the other member calls until it succeeds
+                    if await contact.wait(HELLO_S):
+                        continue
+                    break
+                if _code_of(error) == "unknown-peer" and not contact.has_greeted:
+                    break
+            await contact.wait(_retry_s(failure_count))
+            failure_count += 1
+        del self._contacts[member]
+
+    async def _reach(self, member: str, contact: _Contact) -> AuroraError | None:
+        try:
+            if self.member_id < member:
+                options = channel_options(LABEL, True, None, None)
+                self._add(await self._calls.connect(member, CONNECT_TIMEOUT_S, options))
+            else:
+                await self._send(member, {"hello": True})
+        except AuroraError as error:
+            if not contact.has_warned and _code_of(error) not in ORDINARY_CODES:
+                contact.has_warned = True
+                log.warning("cannot connect to a member of a room: %s; retrying", error)
+            return error
+        return None
+
+    def _receive_channel(self, channel: Channel) -> None:
+        if channel.label == LABEL and channel.peer_id < self.member_id and self._leaving is None:
+            self._add(channel)
+        else:
+            channel.close()
+
+    def _add(self, channel: Channel) -> None:
+        if channel.raw.readyState == "closed":
+            return
+        contact = self._contact_of(channel.peer_id)
+        if contact.channel is not None:
+            self._remove(contact, contact.channel)
+        contact.channel, contact.opened_at = channel, now_s()
+        channel.raw.on("close", lambda: self._remove(contact, channel))
+        contact.changing.changed()
+        self._emit("join", channel)
+
+    def _remove(self, contact: _Contact, channel: Channel) -> None:
+        if contact.channel is channel:
+            contact.channel = None
+            channel.close()
+            contact.changing.changed()
+            self._emit("leave", channel)
+
+    # --- Leaving ---
+
+    async def leave(self) -> None:
+        """Leaves the room. Returns when sent data has arrived, and all channels have closed."""
+        if self._leaving is None:
+            self._leaving = asyncio.ensure_future(self._leave())
+        await asyncio.shield(self._leaving)
+
+    async def _leave(self) -> None:
+        for task in self._tasks:
+            task.cancel()
+        await asyncio.gather(*self._tasks, return_exceptions=True)
+        await asyncio.gather(self._rooms.unsubscribe(self), self._calls.close())
+        for contact in self._contacts.values():
+            if contact.channel is not None:
+                self._remove(contact, contact.channel)
+        self._rooms.forget(self)
+
+    async def __aenter__(self) -> Room:
+        return self
+
+    async def __aexit__(self, *_exception: object) -> None:
+        await self.leave()
+
+
+def _code_of(error: AuroraError | None) -> str | None:
+    return "unknown-peer" if getattr(error, "status", 0) == 404 else getattr(error, "code", None)
+
+
+async def _call(callback: Callable[[Channel], Any], channel: Channel) -> None:
+    try:
+        await complete_async(callback(channel))
+    except Exception:
+        log.exception("a callback raised an exception")

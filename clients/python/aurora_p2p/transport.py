@@ -1,0 +1,21 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What calls need from their owner, which is a client or a room."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any, Awaitable, Callable, Mapping
+
+from .channel import Channel
+
+
+@dataclass(frozen=True)
+class Transport:
+    own_id: Callable[[], str]
+    # Sends a signalling message. Raises AuroraError, with status 404 if the peer does not exist.
+    send: Callable[[str, Mapping[str, Any]], Awaitable[Any]]
+    # Whether a peer may call. The second argument is true if a connect() to it is pending.
+    accepts: Callable[[str, bool], bool]
+    announce: Callable[[Channel], None]  # gets the channels that other peers have opened
+    report: Callable[[dict[str, Any]], None]  # gets the outcome of each outgoing call
+    reports_unknown_peers: bool = True
