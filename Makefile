@@ -131,7 +131,10 @@ $(BUILD)/commit: FORCE | packages
 # Files that are embedded in the node, as URL=FILE. The generated source contains an ETag for each,
 # so it changes whenever one of them does, which triggers a rebuild.
 SERVED := $(wildcard $(foreach f,*.js *.d.ts *.wasm pages/*,clients/web/$(f)))
-EMBED  := $(foreach f,$(SERVED),/$(f)=$(f)) \
+ENTRY  := clients/web/aurora.js
+BUNDLE := $(BUILD)/aurora.bundle.js
+EMBED  := $(foreach f,$(filter-out $(ENTRY),$(SERVED)),/$(f)=$(f)) \
+    /$(ENTRY)=$$([ -e $(BUNDLE) ] && echo $(BUNDLE) || echo $(ENTRY)) \
     /sim=$(BUILD)/sim.html /=$(BUILD)/console.html
 $(BUILD)/libaurora-node.a: $(BUILD)/node/pages_data.o
 $(BUILD)/node/pages_data.o: $(BUILD)/node/pages_data.c $(BUILD)/flags | packages
@@ -142,7 +145,12 @@ $(BUILD)/console.html: $(wildcard clients/web/console/* clients/web/pages/*) \
 	$(call say,PAGE)
 	$(Q)mkdir -p $(@D) && node/daemon/app/join.sh clients/web/console/console.html > $@.new && \
 	    mv $@.new $@
-$(BUILD)/node/pages_data.c: $(SERVED) $(BUILD)/sim.html $(BUILD)/console.html FORCE
+# Without esbuild there is no bundle, so each build tries again.
+ESBUILD ?= esbuild
+$(BUNDLE): $(wildcard clients/web/*.js) node/daemon/app/bundle.sh NOTICE | packages
+	$(call say,BUNDLE)
+	$(Q)mkdir -p $(@D) && node/daemon/app/bundle.sh $(call quoted,$(ESBUILD)) $(ENTRY) $@
+$(BUILD)/node/pages_data.c: $(SERVED) $(BUNDLE) $(BUILD)/sim.html $(BUILD)/console.html FORCE
 	@mkdir -p $(@D); node/daemon/app/embed.sh $(@D)/packed $(EMBED) > $@.new && \
 	    { cmp -s $@.new $@ && rm $@.new || mv $@.new $@; }
 
@@ -426,7 +434,7 @@ Update the manual:
   screenshots     retake docs/images from the cluster that `make run` started
 
 Variables:
-  CC CFLAGS CPPFLAGS LDFLAGS LDLIBS PKG_CONFIG DESTDIR PREFIX BUILD=dir V=1
+  CC CFLAGS CPPFLAGS LDFLAGS LDLIBS PKG_CONFIG ESBUILD DESTDIR PREFIX BUILD=dir V=1
   INSTALL_PACKAGES=ask|yes|no     whether to install missing Debian packages
   HTTP_PARSER=llhttp|http_parser  the default is llhttp if the system has it
   WERROR=1                        treat warnings as errors

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* error.js - AuroraError, the only error that this package throws, and its codes */
 
+const BRAND = Symbol.for('aurora-p2p.AuroraError');
+
 /** The error that this package throws. aurora.d.ts lists the codes. `message` names the field, node
  * or limit concerned. */
 export class AuroraError extends Error {
@@ -23,6 +25,18 @@ export class AuroraError extends Error {
     /** True if no node has processed the request, so it can safely be sent to another one.
      * @internal */
     this.isUnheard = more.isUnheard ?? false;
+  }
+
+  /** @internal */
+  get [BRAND]() {
+    return true;
+  }
+
+  /** A page that imports both the bundle and a source module has two copies of this class, and
+   * `instanceof` must accept the errors of either. Subclasses keep the usual rule.
+   * @param {any} value */
+  static [Symbol.hasInstance](value) {
+    return this === AuroraError ? value?.[BRAND] === true : super[Symbol.hasInstance](value);
   }
 }
 

@@ -71,7 +71,9 @@ export class Peer extends Finder {
    * which signs nothing. */
   async #identify(wanted) {
     try {
-      this.identity = wanted instanceof Identity ? wanted
+      /* `instanceof` would miss an Identity from another copy of identity.js, such as the source
+       * module beside the bundle, or that of another release. */
+      this.identity = typeof wanted.sign === 'function' ? wanted
         : await Identity.open(wanted === true ? undefined : wanted);
       this.peerId = this.identity.peerId;
     } catch (error) {

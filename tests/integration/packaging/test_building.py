@@ -45,6 +45,25 @@ def test_embedded_files_compile_in_any_folder(tree):
     assert str(tree).encode() not in embedded
 
 
+def test_without_esbuild_the_build_warns_and_embeds_the_sources(tree):
+    entry = tree / "clients/web/aurora.js"
+
+    def build(*words):
+        """Returns whether there was a warning, and whether the entry point is the source."""
+        done = ended("make", "-C", tree, "INSTALL_PACKAGES=no", "build/node/pages_data.o", *words,
+                     env={"PATH": os.environ["PATH"]})
+        assert done.returncode == 0, done.stderr
+        embedded = (tree / "build/node/pages_data.o").read_bytes()
+        return "esbuild is missing" in done.stderr, entry.read_bytes() in embedded
+
+    assert build("ESBUILD=no-such-esbuild") == (True, True)
+    assert build() == (False, False)
+    # `sudo make install` may have another PATH, and must keep the bundle unless it is out of date.
+    assert build("ESBUILD=no-such-esbuild") == (False, False)
+    (tree / "clients/web/timers.js").touch()
+    assert build("ESBUILD=no-such-esbuild") == (True, True)
+
+
 def test_embedded_files_link_with_link_time_optimization(tree):
     """One partition for each symbol separates the assembler's labels from the code that uses them,
     as may happen in any large program. .ci/distributions builds all of the programs."""

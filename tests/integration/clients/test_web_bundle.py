@@ -1,0 +1,211 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Tests the one file that nodes serve as aurora.js: its size, and pages that load it beside the
+source modules, through a public site's proxy, or from nodes of two releases."""
+
+from __future__ import annotations
+
+import contextlib
+import gzip
+import re
+import shutil
+import socket
+import urllib.request
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Iterator
+
+import pytest
+
+import harness
+import manual
+import npm
+import pages
+import releases
+from dialogue import Program
+from harness import Cluster, Node, wait_until
+from own_network import own_network  # noqa: F401 (a fixture)
+from site_templates import narrow_permissions, node_settings, plain_haproxy
+from test_web_pages import Tab, wait_listed
+
+ENTRY = "/clients/web/aurora.js"
+COMPRESSED_MAX_BYTES = 45_000
+REQUESTS_MAX = 5
+TIMEOUT_S = 90  # includes the start of Chromium
+ROUND_ROBIN = """defaults
+    mode http
+    timeout connect 5s
+    timeout client 50s
+    timeout server 50s
+listen nodes
+    bind 127.0.0.1:80
+    balance roundrobin
+    server today {}
+    server released {}
+"""
+# Stands before a public site's proxy, and prints each request as soon as its response begins.
+REQUEST_LOG = """listen counter
+    bind 127.0.0.1:{0}
+    log stdout format raw local0
+    log-format "%rt request %HM %HP"
+    option logasap
+    server site 127.0.0.2:{0}
+"""
+REPORT_GREETING = """<script>
+new MutationObserver(() => fetch('https://discovery.example.net/greeted', { mode: 'no-cors' }))
+  .observe(log, { childList: true });
+</script>"""
+
+in_browser = pytest.mark.extended("needs root and a browser")
+
+
+@pytest.fixture
+def stack(own_network: None) -> Iterator[contextlib.ExitStack]:  # noqa: F811
+    """The test has its own network, so fixed ports are free."""
+    with contextlib.ExitStack() as made:
+        yield made
+
+
+def open_tab(stack: contextlib.ExitStack, folder: Path, source: object) -> Tab:
+    tab = Tab(source)
+    stack.enter_context(tab.server)
+    stack.callback(tab.server.shutdown)
+    stack.enter_context(pages.shown(f"http://127.0.0.1:{tab.server.server_port}/", folder))
+    assert tab.results.get(timeout=TIMEOUT_S) == "loaded"
+    return tab
+
+
+def start_haproxy(stack: contextlib.ExitStack, file: Path, config: str, port: int) -> Program:
+    file.write_text(config)
+    haproxy: Program = stack.enter_context(Program("haproxy", "-db", "-f", str(file)))
+
+    def is_listening() -> bool:
+        assert haproxy.process.poll() is None, haproxy.lines
+        with socket.socket() as probe:
+            return probe.connect_ex(("127.0.0.1", port)) == 0
+
+    wait_until(is_listening, TIMEOUT_S, "HAProxy listens")
+    return haproxy
+
+
+@pytest.mark.skipif(not shutil.which("esbuild"), reason="without esbuild, nodes serve the sources")
+def test_only_the_entry_point_is_a_bundle_and_it_is_small(node: Node) -> None:
+    request = urllib.request.Request(node.url(ENTRY), headers={"Accept-Encoding": "gzip"})
+    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as response:
+        compressed = response.read()
+    print(f"aurora.js: {len(compressed)} bytes compressed")
+    assert len(compressed) <= COMPRESSED_MAX_BYTES
+    text = gzip.decompress(compressed).decode()
+    assert not re.search(r"""\b(from|import)\s*\(?["'`]\.""", text)
+    head = text[:300]
+    assert "SPDX-License-Identifier: Apache-2.0" in head and "Aurora developers" in head
+    for source in (releases.ROOT / "clients/web").glob("*.js"):
+        assert (harness.BUILD / "web" / source.name).read_bytes() == source.read_bytes()
+        is_source = node.get(f"/clients/web/{source.name}").content == source.read_bytes()
+        assert is_source == (source.name != "aurora.js"), source.name
+
+
+@pytest.mark.extended("needs Node.js")
+def test_a_recent_esbuild_also_gives_a_small_bundle_for_safari_15(tmp_path: Path) -> None:
+    npm.install(npm.SHARED, npm.PACKAGES.parent)
+    bundle = tmp_path / "aurora.mjs"
+    harness.run("node/daemon/app/bundle.sh", npm.PACKAGES / ".bin/esbuild", ENTRY[1:], bundle,
+                cwd=releases.ROOT)
+    assert len(gzip.compress(bundle.read_bytes())) <= COMPRESSED_MAX_BYTES
+    assert "static{" not in bundle.read_text()
+    script = f"console.log(String(new (await import('{bundle.as_uri()}')).DiscoveryClient()))"
+    assert harness.run("node", "--input-type=module", "-e", script) == "[object DiscoveryClient]\n"
+
+
+@in_browser
+def test_a_page_may_also_import_source_modules(
+    stack: contextlib.ExitStack, cluster: Cluster, tmp_path: Path
+) -> None:
+    (node,) = cluster.start(1)
+    tab = open_tab(stack, tmp_path, node)
+    tab.run(f"""window.endpoints = '{node.url("")}';
+        window.load = (name) => import(`${{endpoints}}/clients/web/${{name}}.js`);
+        window.bundle = await load('aurora');
+        window.source = {{ ...await load('client'), ...await load('identity'),
+                           ...await load('error') }};""")
+    assert tab.run("return [bundle.DiscoveryClient.name, bundle.Identity === source.Identity]") == [
+        "DiscoveryClient", False]
+
+    # Each copy's client signs with the other copy's identity.
+    peer_ids = [tab.run(f"""const identity = await {other}.Identity.create();
+        const client = await {own}.DiscoveryClient.create({{ endpoints, identity }});
+        await client.startHeartbeat();
+        return identity.peerId;""") for own, other in (("bundle", "source"), ("source", "bundle"))]
+    wait_listed(node, *peer_ids)
+
+    assert tab.run("""const errors = await Promise.all([bundle, source].map(
+          (copy) => copy.DiscoveryClient.create({ endpoints: 'ftp://x' }).catch((error) => error)));
+        class Own extends bundle.AuroraError {}
+        const others = [new Own('invalid', ''), Object.assign(new Error(), { name: 'AuroraError' }),
+                        null, 'text'];
+        return [bundle.AuroraError, source.AuroraError, Own].map(
+          (type) => [...errors, ...others].map((error) => Number(error instanceof type)));""") == [
+        [1, 1, 1, 0, 0, 0], [1, 1, 1, 0, 0, 0], [0, 0, 1, 0, 0, 0]]
+
+    # Each copy has its own hooks for the back/forward cache, and its own timers.
+    tab.leave()
+    wait_listed(node)
+    tab.back()
+    wait_listed(node, *peer_ids)
+
+
+@in_browser
+@pytest.mark.release_check("builds the latest release")
+def test_a_page_loads_through_a_balancer_that_alternates_with_an_older_release(
+    stack: contextlib.ExitStack, cluster: Cluster, tmp_path: Path
+) -> None:
+    today = cluster.add("today")
+    cluster.program = releases.program(releases.RELEASES[-1])
+    released = cluster.add("released")
+    cluster.wait_all_alive()
+    config = ROUND_ROBIN.format(today.http, released.http)
+    start_haproxy(stack, tmp_path / "haproxy.cfg", config, 80)
+    tab = open_tab(stack, tmp_path, SimpleNamespace(url=lambda path: f"http://127.0.0.1{path}"))
+    # The second request goes to the older node, whose wrapper then uses today's bundle.
+    assert tab.run("""const original = await import(
+          'http://127.0.0.1/clients/web/aurora_wasm_client.js');
+        await start('page');
+        return original.discovery_health('http://127.0.0.1');""") is True
+    wait_listed(today, "page")
+    wait_listed(released, "page")
+
+
+@in_browser
+def test_the_public_sites_page_needs_few_requests_for_its_first_call(
+    stack: contextlib.ExitStack, cluster: Cluster, tmp_path: Path
+) -> None:
+    """Counts at the proxy, which also sees preflights and WebSockets. It counts until the greeting
+    has arrived, which is later than the offer. The first visitor has a proxy of its own."""
+    # Chromium gathers ICE candidates only on the interface of the default route.
+    for command in ("link add lan up type veth peer name other", "link set other up",
+                    "address add 192.0.2.1/24 dev lan", "route add default dev lan"):
+        harness.run("ip", *command.split())
+    keys = harness.secret_file(tmp_path / "keys", harness.aurora("key", "new"))
+    settings = [f"--{name}={value}" for name, value in node_settings().items()]
+    node = cluster.add("site", [*settings, "--key-file", keys])
+    token = harness.aurora("token", "new", "--data", node.data, *narrow_permissions())
+
+    def visit(port: int) -> Program:
+        folder = tmp_path / str(port)
+        (folder / "site").mkdir(parents=True)
+        config = plain_haproxy(folder, f"127.0.0.2:{port}", node.http, token)
+        haproxy = start_haproxy(stack, folder / "haproxy.cfg",
+                                config + REQUEST_LOG.format(port), port)
+        page = manual.example("public-site-page") + REPORT_GREETING
+        (folder / "site/index.html").write_text(
+            page.replace("https://discovery.example.net", f"http://127.0.0.1:{port}"))
+        stack.enter_context(pages.shown(stack.enter_context(pages.served(folder / "site")), folder))
+        return haproxy
+
+    visit(81).says("request GET /discover", TIMEOUT_S)
+    proxy = visit(82)
+    proxy.says("request GET /greeted", TIMEOUT_S)
+    by_number = dict(re.findall(r"(\d+) request (\w+ /.*)", "\n".join(proxy.lines)))
+    seen = list(by_number.values())  # HAProxy may print a request twice
+    seen = seen[: seen.index("GET /greeted")]
+    print(seen)
+    assert {f"GET {ENTRY}", "GET /v1/connect"} <= set(seen) and len(seen) <= REQUESTS_MAX, seen
