@@ -60,14 +60,15 @@ async def test_failed_calls_of_a_visitor_without_a_peer_cause_no_problem(cluster
 async def test_too_many_reports_are_refused_but_leave_the_rate_of_requests_alone(cluster):
     async with Site(cluster) as site:
         visitor = site.visitor("198.51.100.1")
-        member = await visitor.connect()
-        # A padded report counts as many, so that a few use up the allowance.
+        member, neighbour = await visitor.connect(), await visitor.connect()
+        # A padded message counts as many, so that a few use up an allowance.
         padded = json.dumps({**json.loads(NO_PATH), "padding": "x" * 60000})
         for _ in range(40):
             await member.socket.send(padded)
         refusal = await asyncio.wait_for(member.receive(), 10)
         assert (refusal["status"], refusal["of"]) == (429, "call")
-        assert [visitor.request("GET", "/v1/peers").status_code for _ in range(130)] == [200] * 130
+        for _ in range(2):
+            assert await neighbour.status("unwatch", padding="x" * 60000) == 200
 
 
 async def test_history_counts_refused_credentials_across_a_restart(cluster):
