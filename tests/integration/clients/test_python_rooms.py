@@ -212,6 +212,21 @@ async def test_only_the_newest_channel_with_the_label_makes_a_member(cluster, mo
         assert await large.members[small.member_id].receive() == "newer"
 
 
+async def test_larger_member_repeats_its_hello_after_a_loss_until_nobody_listens(cluster):
+    async with clients(*[cluster.start(1)] * 2) as (a, b):
+        small, large = sorted([await join(a), await join(b)], key=lambda room: room.member_id)
+        await assert_connected(small, large)
+        small._receive = lambda message: None
+        for task in small._tasks:
+            task.cancel()  # like a member that has not noticed the loss
+        sent = tap(large._rooms._client)
+        large.members[small.member_id].close()
+        hello = (f"{GROUP}-{small.member_id}", {"member": large.member_id, "hello": True})
+        await until(lambda: sent.count(hello) == 2)
+        await small.leave()
+        await until(lambda: not large._contacts)
+
+
 async def test_hello_is_repeated_after_missed_messages_and_from_time_to_time(cluster, monkeypatch):
     monkeypatch.setattr(room_module, "RETRY_MIN_S", 0.01)
     monkeypatch.setattr(room_module, "HELLO_S", 600)
