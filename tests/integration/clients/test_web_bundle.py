@@ -170,6 +170,10 @@ def test_a_page_loads_through_a_balancer_that_alternates_with_an_older_release(
           'http://127.0.0.1/clients/web/aurora_wasm_client.js');
         await start('page');
         return original.discovery_health('http://127.0.0.1');""") is True
+    # A mixture of two releases' modules may load by chance, so check that there is none.
+    assert tab.run("""return performance.getEntriesByType('resource')
+          .flatMap(({ name }) => name.split('/clients/web/').slice(1));""") == [
+        "aurora.js", "aurora_wasm_client.js"]
     wait_listed(today, "page")
     wait_listed(released, "page")
 
