@@ -4,7 +4,26 @@
 
 use aurora_wasm_client::{DiscoveryClient, DiscoveryError};
 use serde_json::{from_str, from_value, json, Value};
-use std::{error::Error, time::Duration};
+use std::{error::Error, sync::Mutex, time::Duration};
+
+/// The crate's warnings since the last call.
+static WARNINGS: Mutex<Vec<String>> = Mutex::new(Vec::new());
+
+struct Logger;
+
+impl log::Log for Logger {
+    fn enabled(&self, metadata: &log::Metadata) -> bool {
+        metadata.target().starts_with("aurora")
+    }
+
+    fn log(&self, record: &log::Record) {
+        if self.enabled(record.metadata()) {
+            WARNINGS.lock().unwrap().push(record.args().to_string());
+        }
+    }
+
+    fn flush(&self) {}
+}
 
 async fn call(client: &mut DiscoveryClient, words: Value) -> Result<Value, DiscoveryError> {
     let argument = words[1].as_str();
@@ -12,6 +31,10 @@ async fn call(client: &mut DiscoveryClient, words: Value) -> Result<Value, Disco
         "register" => json!(client.register(argument.unwrap_or("").into(), 9000).await?),
         "heartbeat" => json!(client.heartbeat().await?),
         "discover" => json!(client.discover(argument).await?),
+        "sample" => {
+            let size = words[2].as_u64().unwrap_or(5) as usize;
+            json!(client.discover_sample(argument, size).await?)
+        }
         "health_check" => json!(client.health_check().await?),
         "serialize" => json!(client),
         other => panic!("unknown call {other}"),
@@ -35,13 +58,14 @@ async fn serve() -> Result<(), Box<dyn Error + Send + Sync>> {
     let mut line = String::new();
     while std::io::stdin().read_line(&mut line)? > 0 {
         let words = from_str(&std::mem::take(&mut line))?;
-        let result = match call(&mut client, words).await {
+        let mut result = match call(&mut client, words).await {
             Ok(value) => json!({"ok": value, "logged": format!("{client:?}")}),
             Err(error) => {
                 let logged = format!("{client:?} {error} {error:?} {:?}", error.source());
                 json!({"error": error.to_string(), "status": error.status(), "logged": logged})
             }
         };
+        result["warnings"] = json!(std::mem::take(&mut *WARNINGS.lock().unwrap()));
         println!("{result}");
     }
     Ok(())
@@ -49,6 +73,8 @@ async fn serve() -> Result<(), Box<dyn Error + Send + Sync>> {
 
 #[tokio::main]
 async fn main() {
+    log::set_logger(&Logger).unwrap();
+    log::set_max_level(log::LevelFilter::Warn);
     // `spawn` compiles only if the futures of all calls are `Send`.
     tokio::spawn(serve()).await.unwrap().unwrap();
 }

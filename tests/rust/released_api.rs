@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//! Uses what release 1.9.0 exports beyond the original project's API, and its serialized structs.
+//! Uses what releases export beyond the original project's API, and their serialized structs.
 //! This program must keep working, so only add to it.
 
 use aurora_wasm_client::discovery::{DiscoveredPeer, DiscoveryError};
@@ -11,7 +11,12 @@ fn has_common_traits<T: Clone + Debug + Send + Sync>() {}
 fn is_comparable<T: Eq>() {}
 fn is_error<T: Error + Into<String>>() {}
 
+async fn since_1_10(client: &DiscoveryClient) -> Result<Vec<DiscoveredPeer>, DiscoveryError> {
+    client.discover_sample(Some("web"), 5_usize).await
+}
+
 fn main() {
+    let _ = since_1_10;
     has_common_traits::<(DiscoveryClient, DiscoveryConfig)>();
     has_common_traits::<(DiscoveredPeer, DiscoveryError)>();
     is_comparable::<DiscoveredPeer>();

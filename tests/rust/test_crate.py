@@ -5,13 +5,14 @@ from __future__ import annotations
 
 import contextlib
 import json
+import os
 import pathlib
 import select
 import socket
 import subprocess
 import sys
 import time
-from typing import Any, Iterator
+from typing import Any, Callable, Iterator
 
 import pytest
 
@@ -23,7 +24,7 @@ from certificates import Authority  # noqa: E402
 from harness import BUILD, Cluster, Node, aurora, secret_file, wait_until  # noqa: E402
 from python_stage import Server, read_request  # noqa: E402
 
-CALLS = ("register", "heartbeat", "discover", "health_check")
+CALLS = ("register", "heartbeat", "discover", "sample", "health_check")
 TOKEN = "a-token-that-must-stay-secret"
 cleanup = contextlib.ExitStack()
 
@@ -60,27 +61,33 @@ class Client:
                    "peer_id": "me", "archetypes": ["web"], **options}
         env = env or {}
         self.process = start("driver", json.dumps(options), **env)
+        self.warnings: list[str] = []
         self.secrets = ["127.0.0.1", "://", TOKEN, options.get("token"), env.get("AURORA_API_KEY"),
                         endpoint.partition("access_token=")[2].strip("/")]
 
-    def call(self, *words: str) -> dict[str, Any]:
+    def call(self, *words: Any) -> dict[str, Any]:
         print(json.dumps(words), file=self.process.stdin, flush=True)
         result = json.loads(read_line(self.process))
-        assert not any(one in result["logged"] for one in self.secrets if one), result
+        self.warnings += result["warnings"]
+        logged = result["logged"] + str(result["warnings"])
+        assert not any(one in logged for one in self.secrets if one), result
         return result
 
-    def ok(self, *words: str) -> Any:
+    def ok(self, *words: Any) -> Any:
         result = self.call(*words)
         assert "ok" in result, result
         return result["ok"]
 
-    def error(self, *words: str, status: int | None = None) -> str:
+    def error(self, *words: Any, status: int | None = None) -> str:
         result = self.call(*words)
         assert "error" in result and result["status"] == status, result
         return result["error"]
 
     def ids(self, *archetype: str) -> list[str]:
         return [peer["peer_id"] for peer in self.ok("discover", *archetype)]
+
+    def sample(self, archetype: str | None, size: int) -> list[str]:
+        return [peer["peer_id"] for peer in self.ok("sample", archetype, size)]
 
 
 def mock(status: int, body: str, headers: str = "", missing_bytes: int = 0) -> Server:
@@ -93,6 +100,21 @@ def mock(status: int, body: str, headers: str = "", missing_bytes: int = 0) -> S
         server.closing.wait()
 
     return cleanup.enter_context(Server(respond))
+
+
+def recording(status_for: Callable[[str], int]) -> tuple[Server, list[str]]:
+    """Starts a server without peers. Returns it, and the heads of the requests that it gets."""
+    heads = []
+
+    def respond(connection: socket.socket, _: Server) -> None:
+        heads.append(read_request(connection))
+        connection.sendall(b'HTTP/1.0 %d X\r\n\r\n{"peers":[]}' % status_for(heads[-1]))
+
+    return cleanup.enter_context(Server(respond)), heads
+
+
+def token_of(head: str) -> str:
+    return head.partition("x-api-key: ")[2].partition("\r")[0]
 
 
 def secured(cluster: Cluster, *permissions: str) -> tuple[Node, str]:
@@ -154,6 +176,28 @@ def test_list_above_the_limit_of_a_response_is_complete(node: Node) -> None:
     wait_until(lambda: node.peers(archetype="pepino"), 10, "the last peer is listed")
     assert len(node.peers(archetype="a&b")) < len(ids)
     assert Client(node.url("/dev"), peer_id=ids[0]).ids("a&b") == ids[1:]
+
+
+def test_sample_has_only_other_peers_with_the_archetype(node: Node) -> None:
+    for name in "me", "web-1", "web-2":
+        node.register(name, ["web"])
+    node.register("db-1", ["db"])
+    client = Client(node.http)
+    assert {tuple(client.sample("web", 1)) for _ in range(50)} == {("web-1",), ("web-2",)}
+    assert sorted(client.sample(None, 1000)) == ["db-1", "web-1", "web-2"]
+    assert client.ok("sample", "db", 5) == client.ok("discover", "db")
+    for unusable_id in "", "x" * 200:
+        assert len(Client(node.http, peer_id=unusable_id).sample("", 5)) == 4
+
+
+def test_sample_of_a_node_that_ignores_the_parameter() -> None:
+    peers = [{"peer_id": name, "address": "a", "port": 1, "archetypes": [], "last_seen": ""}
+             for name in ("a", "b", "c", "me")]
+    client = Client(mock(200, json.dumps({"peers": peers})).url)
+    samples = {"".join(client.sample(None, 2)) for _ in range(150)}
+    assert samples == {"ab", "ac", "ba", "bc", "ca", "cb"}
+    for size in 0, 1001:
+        assert client.error("sample", None, size).startswith("size:")
 
 
 def test_repeated_page_is_an_error() -> None:
@@ -236,6 +280,72 @@ def test_public_token(cluster: Cluster) -> None:
     for call in "register", "register", "heartbeat":
         client.ok(call)
     assert client.ids() == ids
+    assert len(set(client.sample(None, 1000)) & set(ids)) == 1000
+
+
+def test_sample_is_one_request_for_that_many_peers() -> None:
+    server, heads = recording(lambda _: 200)
+    Client(server.url).ok("sample", "db", 7)
+    (head,) = heads
+    assert "sample=7" in head.split()[1].split("&")
+
+
+def test_token_file_is_read_for_each_request(cluster: Cluster) -> None:
+    node, reader = secured(cluster, "read")
+    writer = aurora("token", "new", "--data", node.data, "--can", "read", "--can", "register")
+    file = cluster.folder / "token"
+    client = Client(node.http, {"AURORA_API_KEY_FILE": str(file), "AURORA_API_KEY": ""})
+    client.secrets += [reader, writer]
+    for _ in range(2):
+        client.error("discover", status=401)
+    assert len(client.warnings) == 1 and str(file) in client.warnings[0]
+    file.write_bytes(f"\ufeff# a comment\r\n\r\n  {reader} and more\r\n".encode())
+    client.ok("discover")
+    client.error("register", status=403)  # without a token, the status would be 401
+    file.write_text(f"\ufeff{writer}", encoding="utf-8")
+    client.ok("register")
+    client.warnings.clear()
+    for text in TOKEN, f"{TOKEN}-2", "":
+        file.write_text(text)
+        for call in CALLS:
+            client.ok(call)
+    assert ["refused" in warning for warning in client.warnings] == [True, True, False]
+    file.unlink()
+    node.session.delete(node.url(f"/v1/peers/me?access_token={writer}")).raise_for_status()
+    client.ok("heartbeat")
+    assert node.get(f"/v1/peers/me?access_token={writer}").ok
+
+
+def test_other_tokens_win_over_the_file(tmp_path: pathlib.Path) -> None:
+    server, heads = recording(lambda _: 200)
+    env = {"AURORA_API_KEY_FILE": str(secret_file(tmp_path / "token", "in-file"))}
+    for client in (Client(server.url, env), Client(server.url, {**env, "AURORA_API_KEY": "in-env"}),
+                   Client(f"{server.url}/access_token=in-url", env),
+                   Client(server.url, env, token="given"), Client(server.url, env, token="")):
+        client.ok("discover")
+    assert list(map(token_of, heads)) == ["in-file", "in-env", "in-url", "given", ""]
+
+
+@pytest.mark.parametrize("status, tokens", [(401, [TOKEN, ""]), (403, [TOKEN, ""]), (500, [TOKEN])])
+def test_only_a_refused_token_repeats_a_request(
+        tmp_path: pathlib.Path, status: int, tokens: list[str]) -> None:
+    server, heads = recording(lambda head: status if token_of(head) else 200)
+    env = {"AURORA_API_KEY_FILE": str(secret_file(tmp_path / "token", TOKEN))}
+    assert ("ok" in Client(server.url, env).call("discover")) == (status != 500)
+    assert list(map(token_of, heads)) == tokens
+
+
+def test_unusable_token_file_does_not_fail_calls_that_need_no_token(cluster: Cluster) -> None:
+    """Release 1.9.0 ignored the variable, which may be meant for another program."""
+    keys = secret_file(cluster.folder / "keys", aurora("key", "new"))
+    node = cluster.add("n0", ["--access", "write", "--key-file", keys])
+    secret_file(cluster.folder / "wrong", TOKEN)
+    (cluster.folder / "binary").write_bytes(b"\xff\0")
+    os.mkfifo(cluster.folder / "pipe")
+    for name in "wrong", "binary", "pipe", "missing", ".":
+        client = Client(node.http, {"AURORA_API_KEY_FILE": str(cluster.folder / name)})
+        assert client.ids() == []
+        assert client.error("register", status=401).startswith("access token")
 
 
 def test_https_verifies_the_certificate(cluster: Cluster) -> None:

@@ -1,12 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //! Registers one peer, and discovers others.
 
+use crate::access_token::AccessToken;
 use crate::error::error;
 pub use crate::error::DiscoveryError;
-use crate::node::{not_a_node, Node};
+use crate::node::{not_a_node, Node, Parameter};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{json, value::RawValue, Value};
-use std::{collections::HashSet, fmt, time::Duration};
+use std::collections::{hash_map::RandomState, HashSet};
+use std::hash::{BuildHasher, Hash, Hasher};
+use std::{fmt, time::Duration};
+
+/// Nodes refuse a larger sample.
+const SAMPLE_MAX: usize = 1000;
 
 /// The settings of a client.
 // Programs build this with a struct literal, so a new field would break them.
@@ -81,17 +87,18 @@ impl DiscoveryClient {
         }
     }
 
-    /// Sets the access token. The default is the endpoint's token, or else `AURORA_API_KEY`.
+    /// Sets the access token. The default is the endpoint's token, or else `AURORA_API_KEY`, or
+    /// else the current token in the file that `AURORA_API_KEY_FILE` names.
     #[must_use]
     pub fn with_token(mut self, token: impl Into<String>) -> Self {
         if let Ok(node) = &mut self.node {
-            node.token = token.into();
+            node.token = AccessToken::Fixed(token.into());
         }
         self
     }
 
     /// Sets the time limit for each request, including its response. The default is 10 seconds.
-    #[cfg(not(target_arch = "wasm32"))]
+    /// In a browser, requests time out only with reqwest 0.12.13 or later.
     #[must_use]
     pub fn with_timeout(mut self, timeout: Duration) -> Self {
         if let Ok(node) = &mut self.node {
@@ -141,22 +148,51 @@ impl DiscoveryClient {
         &self,
         archetype: Option<&str>,
     ) -> Result<Vec<DiscoveredPeer>, DiscoveryError> {
-        let node = self.node()?;
-        let filter = ("archetype", archetype.filter(|name| !name.is_empty()));
-        let request = node.get("/discover?with_health=true").query(&[filter]);
-        let (Page { mut peers, .. }, headers) = node.send(request).await?;
-        if headers.contains_key("X-Aurora-Truncated") {
-            peers = read_all_pages(node, filter).await?;
+        self.other_peers(archetype, &[]).await
+    }
+
+    /// Returns up to `size` of the peers of [`Self::discover`], chosen at random and in random
+    /// order, without downloading the others. `size` is from 1 to 1,000.
+    pub async fn discover_sample(
+        &self,
+        archetype: Option<&str>,
+        size: usize,
+    ) -> Result<Vec<DiscoveredPeer>, DiscoveryError> {
+        if !(1..=SAMPLE_MAX).contains(&size) {
+            let message = format!("size: must be from 1 to {SAMPLE_MAX}, but is {size}");
+            return Err(error(message));
         }
-        peers.retain(|peer| peer.peer_id != self.peer_id);
+        let size_text = size.to_string();
+        let own_id = Some(self.peer_id.as_str()).filter(|id| !id.is_empty());
+        let query = [("sample", Some(size_text.as_str())), ("exclude", own_id)];
+        let mut peers = self.other_peers(archetype, &query).await?;
+        // Nodes before 1.9.0 ignore `sample`, and return all peers in order.
+        shuffle(&mut peers, &self.peer_id);
+        peers.truncate(size);
         Ok(peers)
     }
 
     /// Returns whether the node reports that it is healthy. An unreachable node is an error.
     pub async fn health_check(&self) -> Result<bool, DiscoveryError> {
         let node = self.node()?;
-        let (response, _): (Value, _) = node.send(node.get("/health")).await?;
+        let (response, _): (Value, _) = node.read("/health", &[]).await?;
         Ok(response["status"].as_str().ok_or_else(not_a_node)? == "healthy")
+    }
+
+    async fn other_peers(
+        &self,
+        archetype: Option<&str>,
+        parameters: &[Parameter<'_>],
+    ) -> Result<Vec<DiscoveredPeer>, DiscoveryError> {
+        let node = self.node()?;
+        let filter = ("archetype", archetype.filter(|name| !name.is_empty()));
+        let query = [&[("with_health", Some("true")), filter], parameters].concat();
+        let (Page { mut peers, .. }, headers) = node.read("/discover", &query).await?;
+        if headers.contains_key("X-Aurora-Truncated") {
+            peers = read_all_pages(node, filter).await?;
+        }
+        peers.retain(|peer| peer.peer_id != self.peer_id);
+        Ok(peers)
     }
 
     fn node(&self) -> Result<&Node, DiscoveryError> {
@@ -166,13 +202,13 @@ impl DiscoveryClient {
 
 async fn read_all_pages(
     node: &Node,
-    filter: (&str, Option<&str>),
+    filter: Parameter<'_>,
 ) -> Result<Vec<DiscoveredPeer>, DiscoveryError> {
     let (mut peers, mut seen, mut cursor) = (Vec::new(), HashSet::new(), None::<String>);
     // A cache that ignores the query would return the first page forever.
     while seen.insert(cursor.clone()) {
         let query = [filter, ("cursor", cursor.as_deref())];
-        let (page, _): (Page, _) = node.send(node.get("/v1/peers").query(&query)).await?;
+        let (page, _): (Page, _) = node.read("/v1/peers", &query).await?;
         peers.extend(page.peers);
         cursor = page.cursor;
         if cursor.is_none() {
@@ -180,6 +216,17 @@ async fn read_all_pages(
         }
     }
     Err(not_a_node())
+}
+
+/// Sorts by a hash with new keys, which needs no crate for random numbers. In WebAssembly, all
+/// pages get the same sequence of keys, so the hash includes the client's own ID.
+fn shuffle(peers: &mut [DiscoveredPeer], own_id: &str) {
+    let keys = RandomState::new();
+    peers.sort_by_cached_key(|peer| {
+        let mut hasher = keys.build_hasher();
+        (own_id, &peer.peer_id).hash(&mut hasher);
+        hasher.finish()
+    });
 }
 
 /// Omits the endpoint, which may contain a token.

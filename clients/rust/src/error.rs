@@ -30,7 +30,18 @@ pub(crate) fn request_error(failure: reqwest::Error) -> DiscoveryError {
     while let Some(source) = cause.source() {
         cause = source;
     }
+    let cause = cause.to_string();
+    let cause = javascript_message(&cause).unwrap_or(&cause);
     error(format!("the request to the node failed: {cause}"))
+}
+
+/// In a browser, reqwest prints an exception as `JsValue(...)`, with a stack trace that has URLs.
+fn javascript_message(cause: &str) -> Option<&str> {
+    let exception = cause.strip_prefix("JsValue(")?.strip_suffix(')')?;
+    if exception.contains("reqwest::errors::TimedOut") {
+        return Some("operation timed out");
+    }
+    exception.lines().next()
 }
 
 impl Error for DiscoveryError {}

@@ -3,6 +3,7 @@
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
 
+mod access_token;
 pub mod discovery;
 mod error;
 mod node;

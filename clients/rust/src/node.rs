@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //! Sends HTTP requests to one node.
 
+use crate::access_token::AccessToken;
 use crate::error::{error, request_error, DiscoveryError};
 use reqwest::{header::HeaderMap, header::HeaderValue, Client, RequestBuilder, Url};
 use serde::de::DeserializeOwned;
@@ -12,22 +13,25 @@ const BAD_ENDPOINT: &str =
 /// No valid token is shorter, and redacting a short string would garble the node's message.
 const TOKEN_MIN_BYTES: usize = 16;
 
+/// A query parameter, which is omitted if it has no value.
+pub(crate) type Parameter<'a> = (&'a str, Option<&'a str>);
+
 #[derive(Clone)]
 pub(crate) struct Node {
     http: Client,
     base_url: String,
-    pub token: String,
+    pub token: AccessToken,
     pub timeout: Duration,
 }
 
 impl Node {
     pub fn new(endpoint: &str) -> Result<Self, DiscoveryError> {
         let mut url = parse_endpoint(endpoint.trim()).ok_or_else(|| error(BAD_ENDPOINT))?;
-        let mut token = std::env::var("AURORA_API_KEY").unwrap_or_default();
+        let mut token = AccessToken::from_environment();
         // Only the four original routes accept a token in the path, so it moves to a header.
         if let Some((prefix, rest)) = url.clone().path().split_once("/access_token=") {
             let (found, suffix) = rest.split_once('/').unwrap_or((rest, ""));
-            token = found.into();
+            token = AccessToken::Fixed(found.into());
             url.set_path(&format!("{prefix}/{suffix}"));
         }
         let builder = Client::builder();
@@ -41,29 +45,60 @@ impl Node {
         })
     }
 
-    pub fn get(&self, path: &str) -> RequestBuilder {
-        self.http.get(format!("{}{path}", self.base_url))
+    pub async fn read<T: DeserializeOwned>(
+        &self,
+        path: &str,
+        query: &[Parameter<'_>],
+    ) -> Result<(T, HeaderMap), DiscoveryError> {
+        let url = format!("{}{path}", self.base_url);
+        self.send(|| self.http.get(&url).query(query)).await
     }
 
     pub async fn write(&self, path: &str, body: &Value) -> Result<(), DiscoveryError> {
-        let request = self.http.post(format!("{}{path}", self.base_url));
-        let (response, _): (Value, _) = self.send(request.json(body)).await?;
+        let url = format!("{}{path}", self.base_url);
+        let (response, _): (Value, _) = self.send(|| self.http.post(&url).json(body)).await?;
         response.get("peer_id").map(drop).ok_or_else(not_a_node)
     }
 
-    pub async fn send<T: DeserializeOwned>(
+    /// Repeats a refused request with each fallback token. If all are refused, the first refusal
+    /// is the error, because it is about the token that the user meant.
+    async fn send<T: DeserializeOwned>(
+        &self,
+        request: impl Fn() -> RequestBuilder,
+    ) -> Result<(T, HeaderMap), DiscoveryError> {
+        let (token, fallbacks) = self.token.candidates();
+        let refusal = match self.send_once(request(), &token).await {
+            Err(failure) if is_refusal(&failure) => failure,
+            result => return result,
+        };
+        for fallback in fallbacks {
+            let result = self.send_once(request(), &fallback).await;
+            if !matches!(&result, Err(failure) if is_refusal(failure)) {
+                self.token.report_refusal(&token, &refusal);
+                return result;
+            }
+        }
+        Err(refusal)
+    }
+
+    async fn send_once<T: DeserializeOwned>(
         &self,
         mut request: RequestBuilder,
+        token: &str,
     ) -> Result<(T, HeaderMap), DiscoveryError> {
-        let token = self.token.trim();
+        let token = token.trim();
         if !token.is_empty() {
             let mut header = HeaderValue::from_str(token)
                 .map_err(|_| error("access token: must not contain control characters"))?;
             header.set_sensitive(true);
             request = request.header("X-Api-Key", header);
         }
-        #[cfg(not(target_arch = "wasm32"))]
-        let request = request.timeout(self.timeout);
+        // In a browser, reqwest panics if `setTimeout` cannot represent the time, above 24 days.
+        let timeout = match cfg!(target_arch = "wasm32") {
+            true => self.timeout.min(Duration::from_millis(i32::MAX as u64)),
+            false => self.timeout,
+        };
+        let request = request.timeout(timeout);
         let response = request.send().await.map_err(request_error)?;
         let (status, headers) = (response.status(), response.headers().clone());
         let body = response.bytes().await.map_err(request_error)?;
@@ -81,6 +116,23 @@ impl Node {
         let status = Some(status.as_u16());
         Err(DiscoveryError { message, status })
     }
+}
+
+/// In WebAssembly, reqwest has `timeout` only since 0.12.13. Rust prefers that method to this one,
+/// which keeps programs with an older reqwest compiling.
+#[cfg(target_arch = "wasm32")]
+#[allow(dead_code)]
+trait MissingTimeout: Sized {
+    fn timeout(self, _: Duration) -> Self {
+        self
+    }
+}
+
+#[cfg(target_arch = "wasm32")]
+impl MissingTimeout for RequestBuilder {}
+
+fn is_refusal(failure: &DiscoveryError) -> bool {
+    matches!(failure.status, Some(401 | 403))
 }
 
 pub(crate) fn not_a_node() -> DiscoveryError {
