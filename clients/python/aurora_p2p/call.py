@@ -138,6 +138,7 @@ class Call:
         self._streams = peer_connection.Streams(
             self._connection.sctp, self._calls.changed, lambda: self._ended_by_peer(CLOSED)
         )
+        peer_connection.tolerate_late_consent(self._connection, lambda: self._streams.chunk_count)
 
     async def _describe(self, description: Any, number: int, **more: Any) -> None:
         await self._connection.setLocalDescription(description)

@@ -8,8 +8,10 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import functools
 from typing import Any, Callable
 
+import aioice.stun
 import aiortc
 from aiortc import rtcsctptransport as sctp
 from aiortc.utils import uint32_gte
@@ -88,6 +90,25 @@ def is_relayed(connection: Any) -> bool:
     )
 
 
+def tolerate_late_consent(connection: Any, received_count: Callable[[], int]) -> None:
+    """aiortc ends a connection if six consent checks in a row get no response within 0.5 s. A
+    transfer can fill the path's queues for longer than that. So a check also passes if the peer's
+    authenticated packets have arrived meanwhile."""
+
+    async def request(send: Any, *arguments: Any, **options: Any) -> Any:
+        count = received_count()
+        try:
+            return await send(*arguments, **options)
+        except aioice.stun.TransactionTimeout:
+            is_consent_check = options.get("retransmissions") == 0
+            if not is_consent_check or received_count() == count:
+                raise
+            return None
+
+    for protocol in connection.sctp.transport.transport._connection._protocols:
+        protocol.request = functools.partial(request, protocol.request)
+
+
 class Streams:
     """Repairs how aiortc closes channels. To close one, each side resets its stream (RFC 6525).
 
@@ -104,6 +125,7 @@ class Streams:
         self, transport: Any, on_reset: Callable[[], None], on_abort: Callable[[], None]
     ) -> None:
         self.half_closed: set[int] = set()  # streams that only one side has reset
+        self.chunk_count = 0  # received so far
         self._transport, self._on_reset, self._on_abort = transport, on_reset, on_abort
         self._deferred: Any = None
         self._was_reliable: dict[int, bool] = {}  # for the streams that we have reset
@@ -116,6 +138,7 @@ class Streams:
         transport._send_reconfig_param = self._send_param
 
     async def _receive_chunk(self, chunk: Any) -> None:
+        self.chunk_count += 1
         if isinstance(chunk, (sctp.AbortChunk, sctp.ShutdownChunk)):
             self._on_abort()
         await self._handle_chunk(chunk)

@@ -221,6 +221,18 @@ async def test_sender_waits_for_the_last_byte_to_arrive(cluster):
         await asyncio.gather(sending, receiving)
 
 
+async def test_busy_path_survives_late_responses_to_consent_checks(cluster, monkeypatch):
+    """A transfer fills the queues on its path, which delays these responses."""
+    monkeypatch.setattr("aioice.ice.CONSENT_INTERVAL", 0.05)
+    monkeypatch.setattr("aioice.ice.CONSENT_FAILURES", 3)
+    async with channels(cluster) as (near, far):
+        late = []
+        monkeypatch.setattr("aioice.stun.Transaction.response_received", lambda *_: late.append(1))
+        while len(late) < 10:
+            await assert_transfers(near, far)
+        assert await close_code(near) == "no-path"  # without data, only the checks count
+
+
 async def test_wire_format_with_a_transfer_channel_that_precedes_its_parent(cluster):
     async with channels(cluster) as (near, far):
         connection, replies = near.client._calls._calls["two"][0]._connection, asyncio.Queue()
