@@ -63,6 +63,27 @@ groups:
         annotations:
           summary: "Service {{ $labels.archetype }} keeps failing"
           runbook_url: docs/operate/alerts.md#auroraserviceflapping
+      # The node has counted two restarts already, so these two rules need no waiting time.
+      - alert: AuroraContainerRestarting
+        expr: max by (job) (aurora_containers_restarting) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Docker keeps restarting {{ $value }} container(s)"
+          runbook_url: docs/operate/alerts.md#auroracontainerrestarting
+      - alert: AuroraNodeCrashing
+        expr: max by (job) (aurora_members_crashing) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} node(s) keep crashing"
+          runbook_url: docs/operate/alerts.md#auroranodecrashing
+      # During a deployment, a name can briefly have two definitions, or none.
+      - alert: AuroraRoutesMissing
+        expr: aurora_containers_without_routes + aurora_containers_missing_middleware > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The catalogue of node {{ $labels.instance }} cannot route to {{ $value }} container(s)"
+          runbook_url: docs/operate/alerts.md#auroraroutesmissing
       - alert: AuroraNotConverged
         expr: aurora_converged == 0
         for: 2m

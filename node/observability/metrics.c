@@ -13,6 +13,7 @@
 #include "node/connect/connect.h"
 #include "node/http/http_query.h"
 #include "node/http/tls.h"
+#include "node/observability/node_problems.h"
 #include "node/observability/routes.h"
 #include "node/registry/access/token_expiry.h"
 #include "node/registry/api/addon.h"
@@ -299,6 +300,9 @@ static void put_daemon(struct buffer *out)
 #define PUT_COUNTER(name, help) counter_put(out, #name "_total", help, counter_read(name));
     COUNTERS(PUT_COUNTER)
 #undef PUT_COUNTER
+#define PUT_PROBLEMS(name, status, help) gauge_put(out, #name, help, node_problems_count(status));
+    PROBLEM_GAUGES(PUT_PROBLEMS)
+#undef PUT_PROBLEMS
 }
 
 /* Writes the number of connections per thread. The first thread has the most, because it also

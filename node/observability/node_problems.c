@@ -3,12 +3,37 @@
 #include "node/observability/node_problems.h"
 
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/mem.h"
-#include "node/observability/member_problems.h"
-#include "node/observability/own_problems.h"
-#include "node/registry/api/addon.h"
+#include "base/utf8.h"
+#include "node/registry/api/api.h"
+
+#define GAUGE_STATUS(name, status, help) status,
+static const char *const gauge_statuses[] = {PROBLEM_GAUGES(GAUGE_STATUS)};
+#define GAUGE_COUNT (sizeof gauge_statuses / sizeof *gauge_statuses)
+static _Atomic uint64_t gauges[GAUGE_COUNT];
+
+uint64_t node_problems_count(const char *status)
+{
+    for (size_t i = 0; i < GAUGE_COUNT; i++)
+        if (strcmp(gauge_statuses[i], status) == 0)
+            return gauges[i];
+    return 0;
+}
+
+static void gauges_update(const struct node_problems *list)
+{
+    for (size_t i = 0; i < GAUGE_COUNT; i++) {
+        uint64_t count = 0;
+
+        for (size_t k = 0; k < list->count; k++)
+            count += strcmp(list->items[k].status, gauge_statuses[i]) == 0;
+        gauges[i] = count;
+    }
+}
 
 static void starts_free(struct table *starts)
 {
@@ -45,6 +70,21 @@ static const int64_t *start_carry_over(struct node_problems *list, uint64_t hash
     return start_ms;
 }
 
+/* As with a service's crash loop, waiting adds nothing to how long a series has lasted. Its times
+ * may be from another host, whose clock can be ahead. */
+static void problem_apply_series(struct node_problem *problem, const struct api *api,
+                                 const struct restart_series *series)
+{
+    uint64_t wall_ms = api->http.wall_us / 1000;
+    uint64_t last_ms = series->last_ms < wall_ms ? series->last_ms : wall_ms;
+    uint64_t lasted_ms =
+        series->last_ms > series->first_ms ? series->last_ms - series->first_ms : 0;
+
+    problem->uncounted_ms = (int64_t)(wall_ms - last_ms);
+    problem->since_ms = (int64_t)api->http.now_ms - problem->uncounted_ms -
+                        (int64_t)(lasted_ms < last_ms ? lasted_ms : last_ms);
+}
+
 void node_problems_report(struct node_problems *list, const struct fault *fault,
                           const char *cause_format, ...)
 {
@@ -64,18 +104,25 @@ void node_problems_report(struct node_problems *list, const struct fault *fault,
     va_start(arguments, cause_format);
     vsnprintf(problem.cause, sizeof problem.cause, cause_format, arguments);
     va_end(arguments);
+    /* A long label may have been cut within a character. */
+    while (!utf8_is_valid(span_of_text(problem.cause)))
+        problem.cause[strlen(problem.cause) - 1] = '\0';
+    if (fault->series != NULL)
+        problem_apply_series(&problem, list->api, fault->series);
     snprintf(problem.next_step, sizeof problem.next_step, "%s", fault->next_step);
     node_problems_add(list, &problem);
 }
 
-void node_problems_update(struct api *api, struct node_problems *list)
+void node_problems_begin(const struct api *api, struct node_problems *list)
 {
     list->count = 0;
     list->api = api;
     list->previous_starts = list->starts;
     list->starts = (struct table){0};
-    member_problems_find(api, list);
-    own_problems_find(api, list);
-    ADDONS_CALL(api, find_problems, api, list);
+}
+
+void node_problems_end(struct node_problems *list)
+{
+    gauges_update(list);
     starts_free(&list->previous_starts);
 }

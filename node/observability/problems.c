@@ -9,9 +9,14 @@
 #include "base/mem.h"
 #include "base/shell.h"
 #include "node/cluster/known_services.h"
+#include "node/observability/container_problems.h"
+#include "node/observability/crashes.h"
 #include "node/observability/failure_series.h"
+#include "node/observability/member_problems.h"
 #include "node/observability/node_problems.h"
+#include "node/observability/own_problems.h"
 #include "node/observability/ready.h"
+#include "node/registry/api/addon.h"
 #include "node/registry/lists/service_rows.h"
 #include "node/system/log.h"
 #include "node/system/unlisted.h"
@@ -60,6 +65,7 @@ struct problem_tracker {
     uint64_t log_minute_end_ms;
     unsigned log_count;
     struct node_problems nodes;
+    struct crashes crashes;
 };
 
 /* The rule for a service. One whose peers are all in maintenance is neither down nor absent,
@@ -176,6 +182,7 @@ void problems_free(struct api *api)
         mem_free(all->slots[i].item);
     table_free(all);
     node_problems_free(&api->problem_tracker->nodes);
+    crashes_free(&api->problem_tracker->crashes);
     mem_free(api->problem_tracker);
 }
 
@@ -307,6 +314,12 @@ static void tracked_begin(struct api *api, struct service_row row, const struct 
         tracked_update(api, tracked_new(api, row.name), known);
 }
 
+void problems_on_event(struct api *api, const struct gossip_event *event)
+{
+    if (api->http.thread == HTTP_FIRST_THREAD)
+        crashes_on_event(api, &api->problem_tracker->crashes, event);
+}
+
 void problems_on_peer(struct api *api, const struct gossip_event *event,
                       const struct record *record)
 {
@@ -423,6 +436,19 @@ static void tracker_explain(struct api *api)
     }
 }
 
+static void tracker_update_nodes(struct api *api)
+{
+    struct node_problems *list = &api->problem_tracker->nodes;
+
+    node_problems_begin(api, list);
+    member_problems_find(api, list);
+    own_problems_find(api, list);
+    crashes_find_problems(api, &api->problem_tracker->crashes, list);
+    container_problems_find_restarts(api, list);
+    ADDONS_CALL(api, find_problems, api, list);
+    node_problems_end(list);
+}
+
 /* --- The log --- */
 
 static void tracked_log_if_due(struct api *api, struct tracked_problem *tracked,
@@ -454,7 +480,7 @@ void problems_on_status(struct api *api)
 
     if (api->http.thread != HTTP_FIRST_THREAD)
         return;
-    node_problems_update(api, &tracker->nodes);
+    tracker_update_nodes(api);
     if (!tracker_update(api))
         return;
     tracker_explain(api);
@@ -488,7 +514,7 @@ struct problem_list problems_list(struct api *api)
     const struct tracked_problem *tracked;
     bool has_services = tracker_update(api);
 
-    node_problems_update(api, nodes);
+    tracker_update_nodes(api);
     struct problem_list list = {
         .items = mem_alloc((tracker->by_name.count + nodes->count + 1) * sizeof *list.items),
         .is_truncated = tracker->is_truncated || api->http.now_ms < tracker->truncated_until_ms};
@@ -507,6 +533,7 @@ struct problem_list problems_list(struct api *api)
             (struct problem){.severity = SEVERITY_WARNING,
                              .name = nodes->items[i].member->alive.name,
                              .since_ms[SEVERITY_WARNING] = nodes->items[i].since_ms,
+                             .uncounted_ms[SEVERITY_WARNING] = nodes->items[i].uncounted_ms,
                              .node = &nodes->items[i]};
     qsort(list.items, list.count, sizeof *list.items, problem_compare);
     return list;

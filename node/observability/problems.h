@@ -34,6 +34,8 @@ void problems_free(struct api *);
 void problems_on_status(struct api *);
 /* Notices failures that may be over by the next status event. Call this before the view changes. */
 void problems_on_peer(struct api *, const struct gossip_event *, const struct record *);
+/* Notices nodes that have crashed. Call this before the view changes. */
+void problems_on_event(struct api *, const struct gossip_event *);
 /* The list is valid until the view changes. The caller frees `items`. */
 struct problem_list problems_list(struct api *);
 /* Returns why this node may not see all problems, or NULL if it does. */

@@ -28,7 +28,7 @@ struct store {
     struct directory directory;
     struct key_pair identity;
     uint64_t epoch;
-    bool has_lost_power;
+    bool has_lost_power, was_interrupted;
     uint64_t running_wall_ms;
     struct unread unread; /* entries of later releases; constant once the file has been read */
 
@@ -91,6 +91,7 @@ static bool open_contents(struct store *store, uint64_t wall_ms, char *error)
         return false;
     }
     store->has_lost_power = directory_has_lost_power(&store->directory, &store->running_wall_ms);
+    store->was_interrupted = faccessat(store->directory.fd, "running", F_OK, 0) == 0;
     store->epoch = store->epoch_wanted = identity_next_epoch(store->directory.fd, wall_ms);
     /* Save the identity and the epoch before other nodes learn of them. If that fails, log it and
      * continue, because the writing thread will retry. */
@@ -146,6 +147,11 @@ const struct key_pair *store_identity(const struct store *store)
 uint64_t store_epoch(const struct store *store)
 {
     return store->epoch;
+}
+
+bool store_was_interrupted(const struct store *store)
+{
+    return store->was_interrupted;
 }
 
 bool store_has_lost_power(const struct store *store, uint64_t *running_wall_ms)

@@ -41,6 +41,8 @@ const struct key_pair *store_identity(const struct store *);
 uint64_t store_epoch(const struct store *); /* the epoch of this run */
 /* Returns true if the previous run may have lost its lazy changes. See struct gossip_config. */
 bool store_has_lost_power(const struct store *, uint64_t *running_wall_ms);
+/* Returns true if the previous run ended without store_close, as in a crash or a power cut. */
+bool store_was_interrupted(const struct store *);
 /* Returns true while changes cannot be written to the disk. Any thread may call this. */
 bool store_is_failing(const struct store *);
 /* How the last probe of all the registry's files went (saver.h): SAVE_PENDING means that the

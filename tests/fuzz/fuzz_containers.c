@@ -14,6 +14,9 @@ static void check_inspection(struct container *container, const json_t *inspecti
     const struct container_facts facts = {inspection, inspection, inspection, "h", 5000, 1, true};
 
     json_decref(container_on_inspection(container, &facts));
+    auto_free char *report =
+        report_registration(&container->report, container->id, container->report.restarts.last_ms);
+    require(report == NULL || json_scan_is_valid(span_of_text(report), NULL));
     require((container->registration == NULL) == (container->peer_id == NULL));
     if (container->registration == NULL)
         return;

@@ -65,7 +65,8 @@ const struct command command_problems = {
     .summary = "List what is wrong, where, and since when",
     .help = "  critical  a service is down, or is expected and has no instance\n"
             "  warning   a service is degraded or short of instances; a node is dead, has left,\n"
-            "            or has a fault such as a full disk or an expiring certificate\n"
+            "            or has a fault such as a full disk or an expiring certificate; a node or\n"
+            "            container keeps restarting; a container gets no routes\n"
             "\n"
             "Exits with status 8 if a critical problem has lasted five minutes, or if the node's\n"
             "view of the cluster is incomplete. The options change only the exit status.\n"

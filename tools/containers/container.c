@@ -12,6 +12,7 @@
 #include "base/fnv.h"
 #include "tools/client/json_text.h"
 #include "tools/containers/binding.h"
+#include "tools/containers/inspection.h"
 #include "tools/containers/labels.h"
 
 #define EXIT_PLANNED     "stopped" /* nodes count any other exit as a loss */
@@ -46,6 +47,7 @@ void container_free(struct container_list *list, struct container *container)
     json_decref(container->warnings);
     free(container->name);
     free(container->fault);
+    report_free(&container->report);
     free(container->peer_id);
     free(container->registration);
     free(container->address);
@@ -221,7 +223,7 @@ static void container_read_run(struct container *container, const struct contain
     const json_t *grace = labels_member(facts->inspection, "Config", "StopTimeout");
     json_int_t grace_s = json_integer_value(grace);
     json_int_t pid = json_integer_value(json_object_get(state, "Pid"));
-    int64_t started_ns = labels_time_ns(json_text_of(state, "StartedAt"));
+    int64_t started_ns = inspection_time_ns(json_text_of(state, "StartedAt"));
     const char *status = json_text_in(state, "Status");
     struct container_run *run = &container->run;
     bool is_new = facts->inspection != NULL && started_ns != run->started_ns;
@@ -324,6 +326,11 @@ json_t *container_on_inspection(struct container *container, const struct contai
         container_text_set(&container->name, labels_container_name(facts->inspection));
     json_auto_t *body =
         container->run.is_running ? container_body(container, facts, warnings) : NULL;
+    auto_free char *route_fault =
+        json_array_size(warnings) > 0 && container->run.is_running
+            ? labels_route_fault(facts->inspection, facts->owner, facts->host)
+            : NULL;
+    report_on_inspection(&container->report, facts->inspection, facts->host, route_fault);
     if (facts->is_aurora_in_container && labels_member(body, "metadata", LABELS_DYNAMIC_PORT))
         json_array_append_new(
             warnings,

@@ -9,6 +9,8 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
+#include "tools/containers/report.h"
+
 #define CONTAINER_ID_BYTES       65
 #define CONTAINER_REVISION_BYTES 17
 #define CONTAINER_EXIT_BYTES     48
@@ -45,6 +47,7 @@ struct container {
     json_t *warnings;     /* what has been printed about its labels */
     bool is_logged_as_local;
     char *fault; /* what has been printed about a failed request */
+    struct report report;
 
     /* The peer that it should have. The texts are NULL if there is none. */
     char *peer_id, *registration;

@@ -4,7 +4,6 @@
 
 #include <stdarg.h>
 #include <strings.h>
-#include <time.h>
 
 #include "base/digits.h"
 #include "base/input.h"
@@ -12,9 +11,9 @@
 #include "tools/client/command.h"
 #include "tools/client/json_text.h"
 #include "tools/containers/binding.h"
+#include "tools/containers/inspection.h"
 #include "tools/containers/spelling.h"
 
-#define NS_PER_S   INT64_C(1000000000)
 #define PORT_LABEL "traefik.*.services.*.loadbalancer.server.port"
 /* Leaves room for the member "revision", which container.c adds. */
 #define METADATA_MAX_BYTES (PEER_METADATA_MAX_BYTES - 32)
@@ -24,6 +23,7 @@ struct conversion {
     const json_t *container, *owner;
     json_t *labels, *warnings;
     bool *has_dynamic_port; /* set if the registration uses a port that the engine chose */
+    json_t *route_faults;   /* gets the warnings that cost the container its routes; may be NULL */
 };
 
 __attribute__((format(printf, 2, 3))) static void labels_warn(const struct conversion *c,
@@ -38,6 +38,13 @@ __attribute__((format(printf, 2, 3))) static void labels_warn(const struct conve
     if (len < 0)
         abort();
     json_array_append_new(c->warnings, json_string_nocheck(text));
+}
+
+/* Notes that the last warning explains why the container gets no routes. */
+static void labels_blame(const struct conversion *c)
+{
+    json_array_append(c->route_faults,
+                      json_array_get(c->warnings, json_array_size(c->warnings) - 1));
 }
 
 static const char *text_or_empty(const json_t *value)
@@ -92,21 +99,6 @@ const char *labels_container_name(const json_t *container)
     return name + (name[0] == '/');
 }
 
-int64_t labels_time_ns(const char *text)
-{
-    struct tm time = {0}, zone = {0};
-    int64_t fraction_ns = 0, unit_ns = NS_PER_S;
-    const char *rest = text != NULL ? strptime(text, "%Y-%m-%dT%H:%M:%S", &time) : NULL;
-
-    if (rest != NULL && *rest == '.')
-        for (rest++; *rest >= '0' && *rest <= '9'; rest++)
-            fraction_ns += (*rest - '0') * (unit_ns /= 10);
-    if (rest == NULL || strptime(rest, "%z", &zone) == NULL)
-        return 0;
-    int64_t seconds = timegm(&time) - zone.tm_gmtoff;
-    return seconds > 0 && seconds < INT64_MAX / NS_PER_S ? seconds * NS_PER_S + fraction_ns : 0;
-}
-
 /* --- Which containers are registered --- */
 
 /* `docker compose run` copies the service's labels to a container that is not one of its servers.
@@ -144,6 +136,8 @@ static bool labels_proofread(const struct conversion *c)
         else if ((enable == NULL && spelling_after(key, "traefik.*.routers.") != NULL) ||
                  (spelling_after(key, "aurora.") != NULL && !labels_select(c->container)))
             idle = key;
+        if (spelling.breaks_routing)
+            labels_blame(c);
         is_routable = is_routable && !spelling.breaks_routing;
     }
     if (idle != NULL)
@@ -151,6 +145,8 @@ static bool labels_proofread(const struct conversion *c)
                     spelling_after(idle, "aurora.") ? "aurora.service" : "traefik.enable=true");
     if (enable != NULL && !label_is_boolean(enable, true) && !label_is_boolean(enable, false))
         labels_warn(c, "label traefik.enable: \"%s\" is neither true nor false", enable);
+    if (!label_is_boolean(enable, true)) /* a container with routers has one of these warnings */
+        labels_blame(c);
     return is_routable && label_is_boolean(enable, true);
 }
 
@@ -308,18 +304,6 @@ static json_t *labels_for_traefik(const struct conversion *c)
     return json_incref(routing);
 }
 
-/* Nodes compare these texts to order containers by age, so all have one length and time zone. */
-static json_t *labels_creation_time(const json_t *container)
-{
-    int64_t ns = labels_time_ns(json_text_of(container, "Created"));
-    time_t seconds = (time_t)(ns / NS_PER_S);
-    char text[32];
-    struct tm time;
-
-    (void)strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S", gmtime_r(&seconds, &time));
-    return json_sprintf("%s.%09dZ", text, (int)(ns % NS_PER_S));
-}
-
 static const char *labels_longest(json_t *labels)
 {
     const char *key, *longest = "";
@@ -342,7 +326,7 @@ static json_t *labels_metadata(const struct conversion *c, const char *host)
     json_t *value, *metadata = json_pack("{s:s, s:s, s:s, s:o}", "container_host", host,
                                          "container", labels_container_name(c->container),
                                          "container_id", json_text_in(c->container, "Id"),
-                                         "created", labels_creation_time(c->container));
+                                         "created", inspection_creation_time(c->container));
     const char *key;
 
     json_object_foreach(c->labels, key, value) {
@@ -542,35 +526,20 @@ static json_t *labels_check(const struct conversion *c)
     return check;
 }
 
-/* Health is the engine's. Returns NULL for a container that is starting, and so is not listed. */
-static json_t *labels_health_report(const json_t *state)
+static json_t *labels_convert(const struct conversion *c, const char *host)
 {
-    const char *health = text_or_empty(labels_member(state, "Health", "Status"));
-    const char *reason = json_is_true(json_object_get(state, "Paused")) ? "the container is paused"
-                         : strcmp(health, "unhealthy") == 0 ? "the container's health check fails"
-                                                            : NULL;
+    const json_t *container = c->container, *owner = c->owner;
 
-    if (strcmp(health, "starting") == 0)
+    if (labels_are_one_off(c->labels) || labels_are_local(container, owner))
         return NULL;
-    return json_pack("{s:s, s:s*}", "health", reason ? "unhealthy" : "healthy", "reason", reason);
-}
-
-json_t *labels_registration(const json_t *container, const json_t *owner, const char *host,
-                            json_t *warnings)
-{
-    bool has_dynamic_port = false;
-    const struct conversion c = {container, owner, labels_member(container, "Config", "Labels"),
-                                 warnings, &has_dynamic_port};
-
-    if (labels_are_one_off(c.labels) || labels_are_local(container, owner))
-        return NULL;
-    bool is_routed = labels_proofread(&c);
+    bool is_routed = labels_proofread(c);
     if (!labels_select(container))
         return NULL;
-    struct binding binding = binding_of_peer(&c);
-    json_auto_t *archetypes = labels_archetypes(&c);
+    struct binding binding = binding_of_peer(c);
+    json_auto_t *archetypes = labels_archetypes(c);
     if (binding.port == 0 || archetypes == NULL) {
-        labels_warn(&c, "it is not registered");
+        labels_blame(c);
+        labels_warn(c, "it is not registered");
         return NULL;
     }
     json_auto_t *body = json_pack("{s:o, s:O, s:s*, s:I, s:i}", "peer_id",
@@ -578,21 +547,47 @@ json_t *labels_registration(const json_t *container, const json_t *owner, const 
                                   "archetypes", archetypes, "address", binding.address, "port",
                                   (json_int_t)binding.port, "ttl_seconds", LABELS_TTL_S);
     json_object_set_new(body, "weight",
-                        json_integer(labels_number(&c, "aurora.weight", PEER_WEIGHT_MAX)));
-    json_object_set_new(body, "check", labels_check(&c));
-    json_t *metadata = labels_metadata(&c, host);
-    json_auto_t *routing = is_routed ? labels_for_traefik(&c) : NULL;
+                        json_integer(labels_number(c, "aurora.weight", PEER_WEIGHT_MAX)));
+    json_object_set_new(body, "check", labels_check(c));
+    json_t *metadata = labels_metadata(c, host);
+    json_auto_t *routing = is_routed ? labels_for_traefik(c) : NULL;
     json_object_set_new(body, "metadata", metadata);
-    if (has_dynamic_port)
+    if (*c->has_dynamic_port)
         json_object_set_new(metadata, LABELS_DYNAMIC_PORT, json_true());
-    if (routing == NULL || !labels_add_routing(&c, metadata, routing)) {
-        labels_disable_routing(&c, metadata);
+    if (routing == NULL || !labels_add_routing(c, metadata, routing)) {
+        labels_blame(c);
+        labels_disable_routing(c, metadata);
     } else {
-        labels_add_compose_names(&c, metadata);
-        labels_check_default_port(&c, binding);
-        labels_check_middlewares(&c, "traefik.http.", binding);
-        labels_check_middlewares(&c, "traefik.tcp.", binding);
+        labels_add_compose_names(c, metadata);
+        labels_check_default_port(c, binding);
+        labels_check_middlewares(c, "traefik.http.", binding);
+        labels_check_middlewares(c, "traefik.tcp.", binding);
     }
-    json_t *report = labels_health_report(json_object_get(container, "State"));
+    json_t *report = inspection_health_report(json_object_get(container, "State"));
     return json_object_set_new(body, "health_report", report) == 0 ? json_incref(body) : NULL;
+}
+
+json_t *labels_registration(const json_t *container, const json_t *owner, const char *host,
+                            json_t *warnings)
+{
+    json_t *labels = labels_member(container, "Config", "Labels");
+
+    return labels_convert(
+        &(struct conversion){container, owner, labels, warnings, &(bool){false}, NULL}, host);
+}
+
+/* A container requests routes if it is enabled, or has a router and is not disabled. */
+char *labels_route_fault(const json_t *container, const json_t *owner, const char *host)
+{
+    json_t *labels = labels_member(container, "Config", "Labels");
+    const char *enable = label_find(labels, "traefik.enable");
+    json_auto_t *warnings = json_array(), *faults = json_array();
+
+    if (!labels_select(container) || label_is_boolean(enable, false) ||
+        (!label_is_boolean(enable, true) && !labels_have_prefix(labels, "traefik.*.routers.")))
+        return NULL;
+    json_decref(labels_convert(
+        &(struct conversion){container, owner, labels, warnings, &(bool){false}, faults}, host));
+    const char *fault = json_string_value(json_array_get(faults, 0));
+    return fault != NULL ? memory_own(strdup(fault)) : NULL;
 }

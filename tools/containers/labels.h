@@ -27,6 +27,9 @@ bool labels_are_local(const json_t *container, const json_t *owner);
  * `warnings` for each mistake. */
 json_t *labels_registration(const json_t *container, const json_t *owner, const char *host,
                             json_t *warnings);
+/* Returns the warning that explains why the catalogue gets none of the routes that the container
+ * requests, or NULL. The caller frees it. */
+char *labels_route_fault(const json_t *container, const json_t *owner, const char *host);
 
 /* Returns the container's name, without the engine's leading slash. */
 const char *labels_container_name(const json_t *container);
@@ -35,5 +38,3 @@ static inline json_t *labels_member(const json_t *object, const char *outer, con
 {
     return json_object_get(json_object_get(object, outer), inner);
 }
-/* Parses an RFC 3339 time as nanoseconds since 1970. Returns 0 if it is missing or invalid. */
-int64_t labels_time_ns(const char *text);

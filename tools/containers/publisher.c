@@ -5,6 +5,7 @@
  * a crash of the node loses one, the next comparison repeats it. */
 #include "tools/containers/publisher.h"
 
+#include "base/container_report.h"
 #include "tools/client/admin.h"
 #include "tools/client/json_text.h"
 #include "tools/client/local.h"
@@ -212,6 +213,39 @@ bool publisher_update(struct publisher *publisher, struct container *container)
         (void)publisher_call(publisher, "POST", "/heartbeat", body, &said);
     } else {
         return false;
+    }
+    free(said.text);
+    return true;
+}
+
+/* A report is renewed by registering it again, which also restores one that the node has lost. It
+ * expires if this command stops, so a refused removal needs no second attempt. */
+bool publisher_report(struct publisher *publisher, struct container *container, uint64_t wall_ms)
+{
+    struct report *report = &container->report;
+    auto_free char *body = report_registration(report, container->id, wall_ms);
+    bool is_current = body == NULL
+                          ? report->published == NULL
+                          : report->published != NULL && strcmp(body, report->published) == 0 &&
+                                client_now_ms() < report->renew_at_ms;
+    struct client_said said;
+
+    if (is_current || !publisher->has_peers)
+        return false;
+    auto_free char *path =
+        body != NULL
+            ? memory_format("/register?wait=none")
+            : memory_format("/v1/peers/" CONTAINER_REPORT_PREFIX "%s?wait=none", container->id);
+    if (publisher_call(publisher, body != NULL ? "POST" : "DELETE", path, body, &said)) {
+        if (body != NULL && said.http != 200) {
+            auto_free char *subject = memory_format(
+                "container %s: the node refuses the report of its fault", container->name);
+
+            publisher_warn(&report->refusal, subject, &said);
+        }
+        free(report->published);
+        report->published = body != NULL ? memory_own(strdup(body)) : NULL;
+        report->renew_at_ms = client_now_ms() + HEARTBEAT_MS;
     }
     free(said.text);
     return true;

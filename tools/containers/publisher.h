@@ -21,3 +21,5 @@ void publisher_read(struct publisher *);
 void publisher_remove(struct publisher *, struct container *);
 /* Registers or renews the container's peer if necessary. Returns true if it has sent a request. */
 bool publisher_update(struct publisher *, struct container *);
+/* Registers, renews or removes the container's report. Returns true if it has sent a request. */
+bool publisher_report(struct publisher *, struct container *, uint64_t wall_ms);

@@ -8,6 +8,7 @@
 #include "tools/containers/reconciler.h"
 
 #include <limits.h>
+#include <time.h>
 
 #include "tools/client/json_text.h"
 #include "tools/client/stop.h"
@@ -284,6 +285,7 @@ static void reconciler_inspect(struct reconciler *r, struct container *container
 static bool reconciler_pass(struct reconciler *r)
 {
     struct container *container = TAILQ_FIRST(&r->containers), *next;
+    uint64_t wall_ms = (uint64_t)time(NULL) * 1000;
     bool has_worked = false;
 
     for (; container != NULL && r->has_engine; container = next) {
@@ -292,7 +294,8 @@ static bool reconciler_pass(struct reconciler *r)
         if (is_inspected)
             reconciler_inspect(r, container);
         publisher_remove(&r->publisher, container);
-        if (publisher_update(&r->publisher, container) || is_inspected) {
+        bool has_sent = publisher_update(&r->publisher, container);
+        if (publisher_report(&r->publisher, container, wall_ms) || has_sent || is_inspected) {
             has_worked = true;
             engine_wait(&r->engine, 0, -1);
             if (stop_wait(0))
@@ -300,7 +303,7 @@ static bool reconciler_pass(struct reconciler *r)
         }
         next = TAILQ_NEXT(container, link);
         if (!container->run.is_running && !container->needs_inspection && !container->is_outdated &&
-            container->listed_id == NULL)
+            container->listed_id == NULL && !report_is_needed(&container->report, wall_ms))
             container_free(&r->containers, container);
     }
     return has_worked;

@@ -10,10 +10,12 @@
 
 #include "addons/consul/node/clash.h"
 #include "addons/consul/node/loopback.h"
+#include "addons/consul/node/missing.h"
 #include "addons/consul/node/scan.h"
 #include "base/mem.h"
 #include "node/http/http_conn.h"
 #include "node/http/http_query.h"
+#include "node/observability/container_problems.h"
 #include "node/registry/api/api_answer.h"
 #include "node/system/clock.h"
 
@@ -390,7 +392,13 @@ void blocking_on_event(struct api *api, const struct gossip_event *event,
 
 void blocking_find_problems(struct api *api, struct node_problems *list)
 {
-    clash_find_problems(&blocking_of(api)->routing, list);
+    const struct routing *routing = &blocking_of(api)->routing;
+
+    if (!routing->is_loaded) /* no client has read the catalogue */
+        return;
+    clash_find_problems(routing, list);
+    missing_find_problems(routing, list);
+    container_problems_find_routes(api, list);
 }
 
 void blocking_refuse_all(struct api *api, unsigned status, const char *text)

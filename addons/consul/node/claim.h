@@ -22,12 +22,15 @@ struct container {
     bool is_unhealthy, is_gone, has_shared, names_router;
     bool is_unguarded; /* see overlap.c */
     bool is_local;     /* it runs on this node's host; only warnings depend on that */
+    bool is_in_docker; /* it is a container of this host, which the Docker provider serves too */
     enum audience audience;
     uint64_t stack;                              /* identifies its host and Compose project */
     uint64_t digest, compared_digest;            /* of its labels, and see clash_log_replaced */
     uint64_t logged_conflict, logged_unverified; /* identify the last warnings, or are 0 */
     uint64_t serial, own_outcome, outcome;       /* see outcome.c */
-    unsigned part;                               /* of its service in the view */
+    struct span missing_middleware;              /* as of searched_generation; see missing.c */
+    uint64_t searched_generation;
+    unsigned part;  /* of its service in the view */
     uint8_t room[]; /* for `service`, which saves cache misses in routing_resolve */
 };
 

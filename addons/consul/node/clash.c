@@ -120,7 +120,7 @@ void clash_find_problems(const struct routing *routing, struct node_problems *li
     for (size_t i = 0; i < routing->count; i++) {
         const struct container *one = routing->all[i];
 
-        if (one->is_gone || !one->is_refused)
+        if (one->is_gone || !one->is_refused || one->is_in_docker)
             continue;
         struct fault fault = {"routes-refused", "container gets no routes",
                               .subject = one->peer_id};

@@ -15,5 +15,5 @@ void clash_log_unverified(const struct routing *, struct container *, bool is_re
 void clash_log_unguarded(struct container *, const struct label *, const struct container *owner);
 
 struct node_problems;
-/* Reports each container that gets no routes. */
+/* Reports each container that gets no routes, and needs them. */
 void clash_find_problems(const struct routing *, struct node_problems *);

@@ -63,6 +63,11 @@ static struct container *container_new(const struct view *view, const struct vie
                                                        : placement_origin(record.home));
     container->is_local = record.peer.placement.is_local &&
                           record.peer.placement.origin == placement_origin(view->own_tag);
+    /* `aurora containers` uses its own host's node, though not always over loopback. */
+    container->is_in_docker = json_scan_member(record.peer.metadata, "container_id").len > 0 &&
+                              (record.peer.placement.origin != 0 ? record.peer.placement.origin
+                                                                 : placement_origin(record.home)) ==
+                                  placement_origin(view->own_tag);
     container->is_unhealthy |= is_strict && health_is_pending(&health);
     container->audience = is_strict ? container_strict_audience(&record) : AUDIENCE_ALL;
     for (const struct label *one = labels->all; one < labels->all + labels->count; one++) {

@@ -271,6 +271,7 @@ void api_on_event(struct api *api, const struct gossip_event *event)
         if (event->kind != GOSSIP_EVENT_PEER_DOWN)
             losses_on_record(api->departures, &api->view, record);
     }
+    problems_on_event(api, event);
     why_record(api, trouble_now(api), event);
     history_note(api, event, record);
     timeline_count(api, event, record);

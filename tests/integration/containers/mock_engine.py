@@ -50,6 +50,7 @@ class Container:
         self.name, self.labels, self.ports, self.config = name, labels, ports, config
         self.created = self.started = now_text()
         self.status, self.exit_code, self.pid = "created", 0, 0
+        self.restart_count = 0
         self.more_state: Json = {}
         self.health: str | None = None
         self.listeners: dict[int, socket.socket] = {}
@@ -91,6 +92,7 @@ class Container:
         ports.update({f"{port}/tcp": [] for port in self.exposed})
         return {"Id": self.id, "Name": "/" + self.name, "Created": self.created, "State": state,
                 "Image": "sha256:" + "d" * 64, "Config": {"Labels": self.labels, **self.config},
+                "RestartCount": self.restart_count,
                 "HostConfig": {"NetworkMode": "default", "PortBindings": fixed, **self.host_config},
                 "NetworkSettings": {"Ports": ports, "Networks": self.networks()}}  # fmt: skip
 
@@ -255,6 +257,16 @@ class MockEngine:
             one.status, one.exit_code = "exited", code
             one.close_ports()
         self.emit(one, "die", exitCode=str(code))
+
+    def exit_and_restart(self, one: Container, code: int) -> None:
+        """As with `restart: always`. Docker counts the restart before it reports the exit."""
+        with self.lock:
+            one.status, one.exit_code = "restarting", code
+            one.restart_count += 1
+            one.more_state["FinishedAt"] = now_text()
+            one.close_ports()
+        self.emit(one, "die", exitCode=str(code))
+        self.start(one)
 
     def stop(self, one: Container) -> None:
         self.kill(one, 15)

@@ -5,9 +5,13 @@ from __future__ import annotations
 
 import pathlib
 import re
+from typing import Callable, Sequence
 
+import pytest
+
+import releases
 from certificates import Authority
-from harness import AURORA, Cluster, aurora, ended, secret_file, wait_until
+from harness import AURORA, NODE, Cluster, Node, aurora, ended, secret_file, wait_until
 from problem_list import node_problems, wait_problems
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
@@ -86,6 +90,47 @@ def test_visitor_without_routes_is_no_problem(cluster: Cluster) -> None:
         assert response.status_code == status, response.text
         assert ("enable=false" in node.get(f"/v1/catalog/service/{name}").text) == (name == "web")
         assert node_problems(node) == expected
+
+
+def restart(node: Node, end: Callable[[], object], others: Sequence[Node] = ()) -> None:
+    """Waits until the run has left its traces on the disk, and until the others see the next."""
+
+    def epoch_at(other: Node) -> int:
+        members = other.get("/v1/members").json()["members"]
+        return int(next(one["epoch"] for one in members if one["name"] == node.name))
+
+    assert node.register("saved").ok
+    node.wait_saved("saved")
+    wait_until((node.data / "running").exists, 10, "the node has marked its directory")
+    end()
+    epoch = node.start(node.seeds).wait_converged().status()["epoch"]
+    for other in others:
+        wait_until(lambda: epoch_at(other) == epoch, 10, "the new run is known")
+
+
+@pytest.mark.extended("restarts a node four times")
+def test_second_crash_is_listed_everywhere_and_planned_restarts_are_not(cluster: Cluster) -> None:
+    first, second = cluster.start(2)
+    for end in second.stop, second.kill, second.stop:
+        restart(second, end, [first])
+        assert node_problems(first) == node_problems(second) == []
+    restart(second, second.kill, [first])
+    for node in first, second:
+        wait_problems(node, "n1 crashing")
+        assert node.metric("aurora_members_crashing") == 1
+        wait_until(lambda: node.get("/v1/problems?for=0").ok, 10, "nothing is critical")
+        assert node.get("/v1/problems?for=0&warnings=true").status_code == 503
+
+
+@pytest.mark.extended("needs an older release")
+def test_lone_node_remembers_its_crashes_across_a_rollback(node: Node) -> None:
+    restart(node, node.kill)
+    (old,) = (one for one in releases.RELEASES if one.version == "1.9.0")
+    node.replace(releases.program(old)).wait_converged()
+    node.replace(NODE).wait_converged()
+    assert node_problems(node) == [] and not node.said("journal.damaged")
+    restart(node, node.kill)
+    wait_problems(node, "n0 crashing")
 
 
 def test_wrong_key_is_listed_only_for_a_member(cluster: Cluster) -> None:

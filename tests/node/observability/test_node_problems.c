@@ -212,3 +212,112 @@ Test(node_problems, limit_of_connections_per_address_is_no_problem)
         http_team_log_refusal(OVER_ALL, &other_addr, stage->mono_ms);
     assert_listed_after(0, "n1 refusing;");
 }
+
+static void other_runs(uint64_t epoch, enum member_state state)
+{
+    struct gossip_event event = {
+        .kind = GOSSIP_EVENT_MEMBER,
+        .member = {.tag = STAGE_OTHER, .epoch = STAGE_EPOCH + epoch, .state = state}};
+
+    stage_event(stage, event);
+}
+
+Test(node_problems, crashes_are_listed_until_five_minutes_are_quiet)
+{
+    other_runs(1, MEMBER_ALIVE);
+    assert_listed_after(300, "");
+    other_runs(2, MEMBER_ALIVE);
+    assert_listed_after(299, "");
+    other_runs(2, MEMBER_DEAD);
+    other_runs(3, MEMBER_ALIVE);
+    assert_listed_after(299, "n2 crashing;");
+    cr_assert(answers("GET", "/v1/problems?warnings=true&for=299", NULL, 503, ""));
+    cr_assert(answers("GET", "/v1/problems?warnings=true&for=300", NULL, 200, ""));
+    cr_assert(answers("GET", "/metrics", NULL, 200, "\naurora_members_crashing 1\n"));
+    assert_listed_after(1, "");
+    cr_assert(answers("GET", "/metrics", NULL, 200, "\naurora_members_crashing 0\n"));
+}
+
+Test(node_problems, restarts_that_were_or_may_have_been_announced_are_no_crashes)
+{
+    bool *const blind_spots[] = {&core.cut_off, &core.awaits_members, &core.synced};
+    uint64_t epoch = 1;
+
+    other_runs(epoch, MEMBER_ALIVE); /* the only crash */
+    other_runs(epoch, MEMBER_LEFT);
+    other_runs(++epoch, MEMBER_ALIVE);
+    other_runs(epoch, MEMBER_SUSPECT);
+    for (size_t i = 0; i < sizeof blind_spots / sizeof *blind_spots; i++) {
+        *blind_spots[i] ^= true;
+        status_send();
+        other_runs(++epoch, MEMBER_ALIVE);
+        *blind_spots[i] ^= true;
+        assert_listed_after(0, "");
+    }
+}
+
+static void other_runs_at(uint64_t epoch, uint16_t port)
+{
+    struct alive alive = view_member_find(&stage->api.view, STAGE_OTHER)->alive;
+    struct gossip_event event = {
+        .kind = GOSSIP_EVENT_MEMBER,
+        .member = {.tag = STAGE_OTHER, .epoch = STAGE_EPOCH + epoch, .state = MEMBER_ALIVE}};
+
+    alive.addresses[0].port = port;
+    event.member.alive = statement_of_alive(&alive, &stage->identity, &stage->scope);
+    stage_event(stage, event);
+}
+
+Test(node_problems, second_epoch_of_a_start_at_a_new_address_is_no_crash)
+{
+    other_runs(0, MEMBER_LEFT);
+    other_runs_at(1, 1001);
+    assert_listed_after(1, "");
+    other_runs_at(40, 1001);
+    other_runs_at(41, 1002); /* the first crash */
+    other_runs_at(80, 1002);
+    assert_listed_after(0, "");
+    other_runs_at(81, 1002);
+    assert_listed_after(0, "n2 crashing;");
+}
+
+static void report_send(const char *metadata)
+{
+    struct gossip_registration report = {.peer = {.peer_id = span_of_text("container-report-ab"),
+                                                  .archetypes = {span_of_text("aurora-order")},
+                                                  .archetype_count = 1,
+                                                  .address = span_of_text("192.0.2.2"),
+                                                  .metadata = span_of_text(metadata),
+                                                  .weight = 2,
+                                                  .ttl_s = 60}};
+
+    stage_peer_as(stage, STAGE_OTHER, &report);
+}
+
+Test(node_problems, restart_loop_lasts_from_its_first_restart_to_its_latest_by_any_clock)
+{
+    static const char *const reports[] = {
+        "{\"container\":\"c\",\"restarts\":{\"count\":2,\"first_ms\":1000,\"last_ms\":21000}}",
+        "{\"container\":\"c\",\"restarts\":{\"count\":2,\"first_ms\":9000000000000,"
+        "\"last_ms\":9000000020000}}"};
+
+    for (size_t i = 0; i < sizeof reports / sizeof *reports; i++) {
+        report_send(reports[i]);
+        assert_listed_after(30, "n2 container-restarting;");
+        cr_assert(answers("GET", "/v1/problems?warnings=true&for=20", NULL, 503, ""));
+        cr_assert(answers("GET", "/v1/problems?warnings=true&for=21", NULL, 200, ""));
+    }
+}
+
+Test(node_problems, malformed_container_report_is_ignored)
+{
+    static const char *const reports[] = {"{}", "{\"container\":7,\"restarts\":{\"count\":2}}",
+                                          "{\"container\":\"\\ud800\",\"restarts\":{\"count\":2}}",
+                                          "{\"container\":\"c\",\"restarts\":[2]}",
+                                          "{\"container\":\"c\",\"restarts\":{\"count\":-2}}"};
+
+    for (size_t i = 0; i < sizeof reports / sizeof *reports; i++) {
+        report_send(reports[i]);
+        assert_listed_after(0, "");
+    }
+}

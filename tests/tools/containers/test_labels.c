@@ -8,6 +8,7 @@
 #include "base/prng.h"
 #include "gossip/base/limits.h"
 #include "tools/client/json_text.h"
+#include "tools/containers/inspection.h"
 #include "tools/containers/spelling.h"
 
 enum { ROUNDS = 3000, PORTS = 4, FIRST_PORT = 80, HOST_OFFSET = 30000 };
@@ -168,10 +169,10 @@ Test(container_labels, times_are_read_in_any_zone_and_with_any_number_of_digits)
         auto_free char *text = hours == 0
                                    ? memory_format("%s.%0*uZ", day, digits, units)
                                    : memory_format("%s.%0*u%+03d:00", day, digits, units, hours);
-        cr_assert_eq(labels_time_ns(text), seconds * 1000000000 + units * unit_ns, "%s", text);
+        cr_assert_eq(inspection_time_ns(text), seconds * 1000000000 + units * unit_ns, "%s", text);
     }
-    cr_assert_eq(labels_time_ns("0001-01-01T00:00:00Z"), 0);
-    cr_assert_eq(labels_time_ns("9999-01-01T00:00:00Z"), 0);
+    cr_assert_eq(inspection_time_ns("0001-01-01T00:00:00Z"), 0);
+    cr_assert_eq(inspection_time_ns("9999-01-01T00:00:00Z"), 0);
 }
 
 static const char *const correct[] = {

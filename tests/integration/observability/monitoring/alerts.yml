@@ -258,3 +258,38 @@ tests:
             exp_annotations:
               summary: The nodes have been running different releases for three days
               runbook_url: docs/operate/alerts.md#auroraupgradeunfinished
+  # A deployment briefly costs a container on b its routes; a's middleware stays missing.
+  - interval: 1m
+    input_series:
+      - {series: 'aurora_containers_without_routes{job="aurora",instance="a"}', values: '0x10'}
+      - {series: 'aurora_containers_missing_middleware{job="aurora",instance="a"}', values: '1x7 0x2'}
+      - {series: 'aurora_containers_without_routes{job="aurora",instance="b"}', values: '0x3 1x2 0x3'}
+      - {series: 'aurora_containers_missing_middleware{job="aurora",instance="b"}', values: '0x10'}
+      - {series: 'aurora_containers_restarting{job="aurora",instance="a"}', values: '0 1 0x8'}
+      - {series: 'aurora_containers_restarting{job="aurora",instance="b"}', values: '0 1 0x8'}
+      - {series: 'aurora_members_crashing{job="aurora",instance="b"}', values: '0 1 0x8'}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: AuroraRoutesMissing
+        exp_alerts:
+          - exp_labels: {severity: warning, job: aurora, instance: a}
+            exp_annotations:
+              summary: The catalogue of node a cannot route to 1 container(s)
+              runbook_url: docs/operate/alerts.md#auroraroutesmissing
+      - {eval_time: 9m, alertname: AuroraRoutesMissing, exp_alerts: []}
+      - eval_time: 1m
+        alertname: AuroraContainerRestarting
+        exp_alerts:
+          - exp_labels: {severity: warning, job: aurora}
+            exp_annotations:
+              summary: Docker keeps restarting 1 container(s)
+              runbook_url: docs/operate/alerts.md#auroracontainerrestarting
+      - {eval_time: 2m, alertname: AuroraContainerRestarting, exp_alerts: []}
+      - eval_time: 1m
+        alertname: AuroraNodeCrashing
+        exp_alerts:
+          - exp_labels: {severity: warning, job: aurora}
+            exp_annotations:
+              summary: 1 node(s) keep crashing
+              runbook_url: docs/operate/alerts.md#auroranodecrashing
+      - {eval_time: 2m, alertname: AuroraNodeCrashing, exp_alerts: []}
