@@ -335,6 +335,16 @@ def test_only_a_refused_token_repeats_a_request(
     assert list(map(token_of, heads)) == tokens
 
 
+def test_no_token_is_tried_after_the_previous_one(tmp_path: pathlib.Path) -> None:
+    statuses = iter([200, 401, 401, 200])
+    server, heads = recording(lambda _: next(statuses))
+    client = Client(server.url, {"AURORA_API_KEY_FILE": str(tmp_path / "token")})
+    for token in "old", "new":
+        secret_file(tmp_path / "token", token)
+        client.ok("discover")
+    assert list(map(token_of, heads)) == ["old", "new", "old", ""]
+
+
 def test_unusable_token_file_does_not_fail_calls_that_need_no_token(cluster: Cluster) -> None:
     """Release 1.9.0 ignored the variable, which may be meant for another program."""
     keys = secret_file(cluster.folder / "keys", aurora("key", "new"))
