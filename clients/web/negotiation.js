@@ -65,6 +65,8 @@ export const droppedError = (peerId) =>
  *    control of ICE, whereas Chromium leaves it with the caller.
  * 4. A message that cannot be sent never ends a connection that has a path.
  * 5. A connection never outlives its other half, which its fingerprint identifies.
+ * 6. The callee's application gets the connection with the first channel. An offer that overtakes
+ *    that channel waits for it, or the application would miss the offer's `track` events.
  */
 export class Negotiation {
   /** @type {'queued' | 'connecting' | 'connected' | 'interrupted' | 'ended'} */
@@ -92,6 +94,9 @@ export class Negotiation {
   #needsRestart = false;
   /** Our unanswered offer. @type {Signal | null} */
   #offer = null;
+  #awaitsChannel;
+  /** The offer that waits for the first channel. @type {Signal | null} */
+  #heldOffer = null;
   /** Our answer, if it completed the last round. @type {Signal | null} */
   #answer = null;
   /** The last round's candidates that its description lacks. @type {Signal[]} */
@@ -116,6 +121,7 @@ export class Negotiation {
     this.peerId = peerId;
     this.session = session;
     this.isCaller = isCaller;
+    this.#awaitsChannel = !isCaller;
     this.relays = relays;
     this.winsCollision = winsCollision(environment.transport.ownId(), peerId);
     this.#enqueue(() => environment.servers.refresh());
@@ -152,7 +158,7 @@ export class Negotiation {
     this.#onChange();
   }
 
-  /* --- Rounds (rules 1, 2 and 5) ------------------------------------------------------------- */
+  /* --- Rounds (rules 1, 2, 5 and 6) ---------------------------------------------------------- */
 
   /** @param {Signal} signal */
   receive({ description, round, candidate, end }) {
@@ -223,7 +229,16 @@ export class Negotiation {
       if (round === next && this.#offer) await this.#onAnswer(this.#offer, description);
     } else if (round > next || (this.#offer && (hasPriority || next === 1))) this.repeat();
     else if (this.isCaller && this.peerSendsRounds && received.ufrag !== last.ufrag) this.restart();
+    else if (this.#awaitsChannel && received.ufrag === last.ufrag && next > 1)
+      this.#heldOffer = { session: this.session, description, round: sentRound };
     else await this.#onOffer(description);
+  }
+
+  /** The application has got a channel, and so the connection. */
+  onChannelOpen() {
+    if (this.#heldOffer) this.receive(this.#heldOffer);
+    this.#awaitsChannel = false;
+    this.#heldOffer = null;
   }
 
   /** Older clients answer every copy of an offer, so an answer may belong to the previous one.

@@ -102,6 +102,7 @@ export class Call {
       this.isEstablished = true;
       this.#listeners.onChange(this);
       onOpen?.(channel);
+      this.negotiation.onChannelOpen();
     };
     this.#channels.add(channel);
     channel.addEventListener('error', () => {

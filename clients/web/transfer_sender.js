@@ -21,7 +21,7 @@ const DESCRIPTION_MAX_BYTES = 16 << 10;
  * @typedef {object} Transfer
  * @property {'queued' | 'offered' | 'sending' | 'sent'} state
  * @property {{type: 'offer', id: number, size: number, description: unknown}} offer
- * @property {(start: number, length: number) => Promise<Uint8Array>} read
+ * @property {(start: number, length: number) => Promise<any>} read returns a Uint8Array
  * @property {import('./aurora.js').SendBytesOptions} options
  * @property {(error: Error | null) => void} settle
  */
@@ -142,9 +142,7 @@ export class Sender {
   async #sendParts(transfer) {
     const channel = /** @type {RTCDataChannel} */ (this.#channel), { offer, options } = transfer;
     const isActive = () => this.#transfers[0] === transfer && channel.readyState === 'open';
-    /** @type {Uint8Array} */
-    let block = new Uint8Array();
-    let sentBytes = 0;
+    let block = new Uint8Array(), sentBytes = 0;
     transfer.state = offer.size > 0 ? 'sending' : 'sent';
     try {
       while (isActive() && (sentBytes < offer.size || channel.bufferedAmount > STEP_BYTES)) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* calls.test.mjs - tests single rules of WebRTC calls, in simulated time */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { mock, test } from 'node:test';
 import { parseConnectOptions } from '../../clients/web/calls.js';
 import { checkContract } from './rtc/contract.mjs';
 import { MockConnection } from './rtc/mock_connection.mjs';
@@ -467,4 +467,50 @@ testPair('random malformed messages harm no call', async ({ world, caller, calle
   }
   await pair.advance(40000);
   assert.deepEqual([channel.readyState, world.connections.size], ['open', 2]);
+});
+
+/* --- Tracks that are added at once ----------------------------------------------------------- */
+
+testPair('a track never arrives before the first channel', async ({ caller, callee, advance }) => {
+  const attempt = caller.page.connect(callee.id);
+  const hasVideo = () => callee.connections[0].remoteDescription.sdp.includes('m=video');
+  await advance(50);
+  caller.connections[0].packets.push(...Array(10).fill(() => {})); /* delays the channel by 1 s */
+  while (!attempt.channel) await advance(10);
+  attempt.channel.connection.addTransceiver('video');
+  for (; callee.page.channels.length === 0; await advance(10)) assert(!hasVideo());
+  await advance(200);
+  assert(hasVideo());
+});
+
+/* --- Warnings and reports -------------------------------------------------------------------- */
+
+testPair('a call without servers warns once', async ({ world, connect, advance }) => {
+  const warn = mock.method(console, 'warn', () => {});
+  world.faultOf = (signal, from) => !signal && from === 'a' && errorWith('forbidden', 403);
+  for (let i = 0; i < 2; i++) {
+    (await connect()).channel.close();
+    await advance(20000);
+  }
+  warn.mock.restore();
+  assert.deepEqual(warn.mock.calls.map((call) => /STUN.*403/.test(call.arguments[0])), [true]);
+});
+
+test(`the caller reports each call once (seed ${SEED})`, async () => {
+  const world = new World(SEED), results = [];
+  const add = (id) => world.add(id, 'current', { onResult: (result) => results.push(result) });
+  const [a, b] = ['a', 'b', 'c', 'd'].map(add).map(({ page }) => page);
+  const controller = new AbortController();
+  world.needsRelay = true;
+  world.hosts.get('c').page.accepts = false;
+  for (const id of 'bbcc') a.connect(id);
+  b.connect('a');
+  a.connect('d', { signal: controller.signal });
+  await world.clock.advance(200);
+  controller.abort();
+  await world.clock.advance(10000);
+  a.connect('b');
+  await world.clock.advance(10000);
+  assert.deepEqual(results.map(({ error }) => error?.code), ['refused', undefined]);
+  assert(results[1].connectMs > 1250 && results[1].connectMs < 3000);
 });
