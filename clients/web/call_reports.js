@@ -25,7 +25,7 @@ async function isRelayed(connection) {
  * @param {import('./calls.js').Result} result */
 export async function reportCall(socket, result) {
   if (!socket?.acceptsCallReports) return;
-  if (result.error) {
+  if (!('connection' in result)) {
     const reason = REASONS.get(result.error.code ?? '') ?? 'other';
     socket.say('call', { outcome: 'failed', reason });
     return;

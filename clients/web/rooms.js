@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 /* rooms.js - the rooms of one client, and their subscriptions to groups */
-import { AuroraError, invalid } from './error.js';
+import { AuroraError, invalid, isNodeFault } from './error.js';
 import { webCrypto } from './host.js';
 import { hexOf } from './identity.js';
 import { Room } from './room.js';
+import { pause } from './timers.js';
 
 const GROUP_PREFIX = 'aurora-room-';
 const MEMBER_ID_BYTES = 8;
@@ -63,12 +64,22 @@ export class Rooms {
     for (const room of this.#subscribers.get(group) ?? []) room.onMissed();
   };
 
-  /** @param {string} group @param {Room} room */
-  #subscribe(group, room) {
+  /** Retries until the client's deadline, because a page may load while its node restarts.
+   * @param {string} group @param {Room} room */
+  async #subscribe(group, room) {
+    const { nodes, deadlineMs, closing } = this.#client, until = Date.now() + deadlineMs;
     this.#subscribers.set(group, (this.#subscribers.get(group) ?? new Set()).add(room));
-    return this.#client.join(group, (/** @type {{data: unknown}} */ { data }) => {
+    const deliver = (/** @type {{data: unknown}} */ { data }) => {
       for (const member of this.#subscribers.get(group) ?? []) member.receive(data);
-    });
+    };
+    for (let failureCount = 1; ; failureCount++)
+      try {
+        return await this.#client.join(group, deliver);
+      } catch (error) {
+        const delayMs = nodes.retryMs(failureCount);
+        if (!isNodeFault(error) || Date.now() + delayMs > until) throw error;
+        await pause(delayMs, closing.signal);
+      }
   }
 
   /** @param {string} group @param {Room} room */
