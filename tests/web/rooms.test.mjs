@@ -94,9 +94,12 @@ testPair('an application that closes each channel gets few calls', async (pair) 
   stop();
   await advance(60000);
   world.checkConnected();
-  one.room.members.forEach((channel) => channel.close());
-  await advance(3000);
-  world.checkConnected();
+  for (let i = 0; i < 4; i++) { /* a channel that has lasted is replaced at once */
+    one.room.members.forEach((channel) => channel.close());
+    await advance(2000);
+    world.checkConnected();
+    await advance(SOON_MS);
+  }
 });
 
 testPair('a further channel makes no member', async ({ one, other, advance }) => {
@@ -132,6 +135,48 @@ testPair('a missing path causes one warning for each pair', async ({ world, adva
   assert.deepEqual(warnings.map((text) => text.includes('no network path')), [true, true]);
   world.deadRelays = [];
   await advance(80000);
+  world.checkConnected();
+});
+
+test('a hello counts even while a call to its sender is failing', async () => {
+  const world = new RoomWorld(SEED);
+  const [caller, callee] = [1, 2].map((id) => world.join(undefined, id));
+  callee.isSubscribed = false;
+  while (!world.sent.some(({ data }) => data.rtc)) await world.clock.advance(5);
+  callee.isSubscribed = true;
+  caller.room.receive({ member: callee.id, hello: true });
+  await world.clock.advance(SOON_MS);
+  world.checkConnected();
+});
+
+test('repeated hellos cause one call', async () => {
+  const world = new RoomWorld(SEED);
+  const [caller, callee] = [1, 2].map((id) => world.join(undefined, id));
+  for (let i = 0; i < 3; i++) caller.room.receive({ member: callee.id, hello: true });
+  await world.clock.advance(SOON_MS);
+  assert.deepEqual([caller, callee].map(namesOf), [['join'], ['join']]);
+});
+
+testPair('a call from a larger ID is refused', async ({ world, one, advance }) => {
+  const { rtc } = world.sent.find(({ data }) => data.rtc).data;
+  one.room.receive({ member: 'f'.repeat(16), rtc });
+  await advance(100);
+  assert.equal(world.sent.at(-1).data.rtc.end, 'not accepting connections');
+});
+
+test('a refused hello is an error', async () => {
+  const world = new RoomWorld(SEED);
+  world.faultOf = () => errorWith('forbidden', 403);
+  await Promise.all([assert.rejects(world.join().greeted, { code: 'forbidden' }),
+                     world.clock.advance(100)]);
+});
+
+testPair('a second channel replaces the first', async ({ world, one, other, advance }) => {
+  const [caller, callee] = one.id < other.id ? [one, other] : [other, one];
+  caller.room.members.get(callee.id).connection.createDataChannel('aurora-room');
+  await advance(400);
+  assert.deepEqual(namesOf(callee).slice(0, 3), ['join', 'leave', 'join']);
+  await advance(SOON_MS);
   world.checkConnected();
 });
 

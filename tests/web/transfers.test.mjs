@@ -170,6 +170,19 @@ test('an older client is refused at once', async () => {
   await assert.rejects(new Link(SEED, false).channels()[0].sendBytes(BYTES), { code: 'refused' });
 });
 
+testSeeds('only the right reply counts', 1, async ({ link, send }) => {
+  const sent = send(BYTES);
+  await link.run();
+  const [, , outgoing, incoming] = link.streams;
+  for (const reply of [{ type: 'done', id: 1 }, { type: 'cancel', id: 2 }])
+    incoming.send(JSON.stringify(reply));
+  await link.run();
+  assert.equal(sent.code, 'pending');
+  outgoing.send(JSON.stringify({ type: 'offer', id: 1, size: -1 }));
+  await link.run();
+  assert.equal(sent.code, 'cancelled');
+});
+
 const SIZES = [0, 3, 8, -1, 0.5, '3', null, 2 ** 52];
 const TEXTS = ['', 'null', '[]', '{', '{"id":"1"}', '{"id":1}', '{"type":"offer"}'];
 

@@ -12,9 +12,9 @@ from typing import Any, Iterator
 
 import pytest
 
-from harness import Cluster, run
+from harness import Cluster, Node, run
 from releases import RELEASES, TODAY
-from rtc_peers import TIMEOUT_S, Peer, Runtime
+from rtc_peers import TIMEOUT_S, Member, Peer, Runtime
 from wide_network import Host, WideNetwork
 
 NODE_ADDRESS = "203.0.113.1"
@@ -44,8 +44,14 @@ class Lab:
         cluster = Cluster(folder, ["--http", f"{NODE_ADDRESS}:0", "--stun", f"{NODE_ADDRESS}:0",
                                    "--cors-origin", "*"])  # fmt: skip
         cleanup.callback(cluster.close)
-        with self.network.add(NODE_ADDRESS, "server").entered():
+        self.cluster, self.server = cluster, self.network.add(NODE_ADDRESS, "server")
+        with self.server.entered():
             self.node = cluster.add("n0").wait_converged(TIMEOUT_S)
+
+    def further_node(self) -> Node:
+        with self.server.entered():
+            node = self.cluster.add(f"n{len(self.cluster.nodes)}")
+            return node.wait_converged(TIMEOUT_S)
 
     def runtime(self, device: str) -> Runtime:
         """Starts a device at its first use. Its name has the form KIND[-RELEASE][ ROLE], such as
@@ -68,6 +74,22 @@ class Lab:
             peer_id = f"{next(self.numbers):04}-{runtime.kind}"
             self.peers.append(runtime.peer(peer_id, [self.node.url("")]))
         return self.peers[-len(devices) :]
+
+    def member_on(self, device: str, room: str, *preferred: Node) -> Member:
+        """Returns a new member of the room, which uses the lab's node if the others fail."""
+        runtime = self.runtime(device)
+        urls = [node.url("") for node in (*preferred, self.node)]
+        member = runtime.member(f"{next(self.numbers):04}-{runtime.kind}", urls, room)
+        self.peers.append(member)
+        return member
+
+    @contextlib.contextmanager
+    def without_delay(self) -> Iterator[None]:
+        self.network.one_way_s = lambda *_: 0
+        try:
+            yield
+        finally:
+            self.network.one_way_s = lambda *_: ONE_WAY_S
 
     @contextlib.contextmanager
     def asleep(self, runtime: Runtime) -> Iterator[None]:

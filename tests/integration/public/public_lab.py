@@ -134,14 +134,15 @@ class Lab:
         self._share_records(device)
         return device
 
-    def browser(self, name: str, network: str) -> Runtime:
+    def browser(self, name: str, network: str, kind: str = "chromium",
+                has_camera: bool = False) -> Runtime:  # fmt: skip
         device = self.device(name, network)
-        database = device.folder / ".pki/nssdb"
-        database.mkdir(parents=True)
+        database = device.folder / (".pki/nssdb" if kind == "chromium" else "")
+        database.mkdir(parents=True, exist_ok=True)
         for root in (self.folder / "pebble.pem", self.authority.file):
             run("certutil", "-A", "-d", f"sql:{database}", "-n", root, "-t", "C,,", "-i", root)
         with device.entered():
-            runtime = Runtime("chromium", device.folder, prefix=device.prefix)
+            runtime = Runtime(kind, device.folder, prefix=device.prefix, has_camera=has_camera)
         self.cleanup.callback(runtime.close)
         return runtime
 

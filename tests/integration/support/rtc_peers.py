@@ -56,6 +56,9 @@ FIREFOX_SETTINGS = {
     "network.proxy.type": 0,
     "termsofuse.bypassNotification": True,
 }
+# A synthetic camera and microphone, which pages may use without asking.
+CHROMIUM_CAMERA = ["--use-fake-device-for-media-stream", "--use-fake-ui-for-media-stream"]
+FIREFOX_CAMERA = {"media.navigator.streams.fake": True, "media.navigator.permission.disabled": True}
 
 
 class PeerError(Exception):
@@ -78,6 +81,7 @@ class CommandServer(socketserver.ThreadingTCPServer):
         super().__init__(("::1" if is_ipv6 else "127.0.0.1", 0), CommandHandler)
         self.client_root = client_root
         self.commands: list[dict[str, Any]] = []
+        self.pages = {"/": PAGE}
         self.results: dict[int, dict[str, Any]] = {}
         self.changed = threading.Condition()
         threading.Thread(target=self.serve_forever, daemon=True).start()
@@ -103,8 +107,8 @@ class CommandHandler(http.server.SimpleHTTPRequestHandler):
 
     def do_GET(self) -> None:
         server = self.server
-        if self.path == "/":
-            self.reply(PAGE, "text/html")
+        if self.path in server.pages:
+            self.reply(server.pages[self.path], "text/html")
         elif self.path.startswith("/commands/"):
             number = int(Path(self.path).name)
             with server.changed:
@@ -131,16 +135,17 @@ def client_root(release: Release, folder: Path) -> Path:
     return folder
 
 
-def command_line(kind: str, folder: Path) -> list[str]:
+def command_line(kind: str, folder: Path, has_camera: bool = False) -> list[str]:
     if kind == "python":
         return [sys.executable, "-B", str(ROOT / DRIVERS / "rtc_driver.py")]
     if kind == "chromium":
-        return [headless_chromium(), *CHROMIUM_FLAGS, f"--user-data-dir={folder}"]
+        camera = CHROMIUM_CAMERA if has_camera else []
+        return [headless_chromium(), *CHROMIUM_FLAGS, *camera, f"--user-data-dir={folder}"]
     assert kind == "firefox", kind
     program = shutil.which("firefox-esr") or shutil.which("firefox")
     assert program, "firefox is missing: make packages"
     with open(folder / "user.js", "a", encoding="utf-8") as settings:
-        for name, value in FIREFOX_SETTINGS.items():
+        for name, value in (FIREFOX_SETTINGS | (FIREFOX_CAMERA if has_camera else {})).items():
             print(f'user_pref("{name}", {json.dumps(value)});', file=settings)
     return [program, "--headless", "--no-remote", "--profile", str(folder)]
 
@@ -151,7 +156,7 @@ class Runtime:
 
     def __init__(self, kind: str, folder: Path, release: Release = TODAY,
                  prefix: Sequence[str] = (), flags: Sequence[str] = (),
-                 is_ipv6: bool = False) -> None:  # fmt: skip
+                 is_ipv6: bool = False, has_camera: bool = False) -> None:  # fmt: skip
         folder.mkdir(parents=True, exist_ok=True)
         self.kind, self.log_path = kind, folder / "output.log"
         self.server = CommandServer(client_root(release, folder), is_ipv6)
@@ -159,7 +164,8 @@ class Runtime:
         variables = {"PATH": os.environ["PATH"], "HOME": str(folder),
                      "PYTHONPATH": str(self.server.client_root / "clients/python")}  # fmt: skip
         # The runtime has its own session, so tests/run could not kill it after an interruption.
-        command = [*prefix, "setpriv", "--pdeathsig", "KILL", *command_line(kind, folder)]
+        command = [*prefix, "setpriv", "--pdeathsig", "KILL"]
+        command += command_line(kind, folder, has_camera)
         with open(self.log_path, "wb") as log:
             self.process = subprocess.Popen([*command, *flags, url], env=variables, stdout=log,
                                             stderr=log, start_new_session=True)  # fmt: skip
@@ -194,6 +200,11 @@ class Runtime:
         self.call("create", peer_id, list(endpoints), api_key)
         self.call("send_message", peer_id, peer_id, "ready")  # waits until its WebSocket is open
         return Peer(self, peer_id)
+
+    def member(self, key: str, endpoints: Sequence[str], room: str,
+               api_key: str | None = None) -> Member:  # fmt: skip
+        """Returns a client that has joined the room. `key` names it only in the driver."""
+        return Member(self, key, self.call("create_member", key, list(endpoints), api_key, room))
 
     def log(self) -> str:
         return self.log_path.read_text(errors="replace")
@@ -238,6 +249,20 @@ class Peer:
         self.call("close")
 
 
+class Member(Peer):
+    """A client in a room. It has a channel for each `join` event."""
+
+    def __init__(self, runtime: Runtime, key: str, member_id: str) -> None:
+        super().__init__(runtime, key)
+        self.member_id = member_id
+
+    def open_channels(self) -> list[tuple[str, Channel]]:
+        """Returns the other members' IDs, and the channels to them."""
+        return [(seen["peer_id"], Channel(self, index))
+                for index, seen in enumerate(self.call("channels"))
+                if not seen["is_closed"]]  # fmt: skip
+
+
 class Channel:
     """One end of a data channel."""
 
@@ -272,6 +297,15 @@ class Channel:
 
     def send(self, text: str) -> None:
         self.call("send", text)
+
+    def start_sending(self, size: int, cancels: bool = False) -> Callable[[], None]:
+        return self.peer.runtime.start("send_bytes", self.peer.id, self.index, size, cancels)
+
+    def receive_bytes(self, max_bytes: int = 10**9, closes_client: bool = False) -> int:
+        """Checks the next transfer's hash, and returns its size."""
+        received = self.call("receive_bytes", max_bytes, closes_client)
+        assert received["is_intact"]
+        return int(received["size"])
 
     def ping(self) -> None:
         """Checks that the channel carries data in both directions."""

@@ -59,6 +59,12 @@ function observe(peer, otherId, channel) {
   return peer.channels.push(channel) - 1;
 }
 
+/** @param {BufferSource} data */
+async function digestOf(data) {
+  const bytes = new Uint8Array(await crypto.subtle.digest('SHA-256', data));
+  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
+}
+
 const commands = {
   async create(peerId, endpoints, apiKey) {
     const { DiscoveryClient } = await import(CLIENT_URL);
@@ -68,6 +74,15 @@ const commands = {
     client.on('connection',
               (event) => peer.incoming.push(observe(peer, event.peerId, event.channel)));
     await client.startHeartbeat();
+  },
+
+  async create_member(id, endpoints, apiKey, name) {
+    const { DiscoveryClient } = await import(CLIENT_URL);
+    const client = new DiscoveryClient({ endpoints, apiKey: apiKey ?? undefined });
+    const peer = peers[id] = { client, channels: [], seen: [] };
+    const room = await client.joinRoom(name);
+    room.on('join', ({ memberId, channel }) => observe(peer, memberId, channel));
+    return room.memberId;
   },
 
   async connect(id, otherId, timeoutS, options) {
@@ -94,7 +109,23 @@ const commands = {
     await peers[id].client.close();
   },
 
-  /* The next two are single commands, because a pause between their steps would hide faults. */
+  /* Sends random bytes with their SHA-256 as the description. `cancels` stops halfway. */
+  async send_bytes(id, index, size, cancels) {
+    const data = new Uint8Array(size), controller = new AbortController();
+    for (let at = 0; at < size; at += 65536) crypto.getRandomValues(data.subarray(at, at + 65536));
+    await peers[id].channels[index].sendBytes(data, {
+      description: await digestOf(data), signal: controller.signal,
+      onProgress: () => cancels && controller.abort(),
+    });
+  },
+
+  /* The next three are single commands, because a pause between their steps would hide faults. */
+
+  async receive_bytes(id, index, maxBytes, closes) {
+    const { data, description } = await peers[id].channels[index].receiveBytes({ maxBytes });
+    if (closes) await peers[id].client.close();
+    return { size: data.byteLength, is_intact: description === await digestOf(data) };
+  },
 
   async send_and_close(id, index, count, bytes) {
     const channel = peers[id].channels[index];

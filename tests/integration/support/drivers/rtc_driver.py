@@ -7,7 +7,9 @@ Usage: rtc_driver.py URL
 from __future__ import annotations
 
 import asyncio
+import hashlib
 import json
+import os
 import sys
 import traceback
 import urllib.request
@@ -15,7 +17,7 @@ from typing import Any
 
 import aiortc  # noqa: F401 (a later import would block the event loop during the first call)
 
-from aurora_p2p import AsyncAuroraP2PClient
+from aurora_p2p import AsyncAuroraP2PClient, AuroraLinkError
 
 peers: dict[str, Peer] = {}
 tasks: set[asyncio.Task[None]] = set()  # the event loop keeps only weak references
@@ -83,6 +85,27 @@ class Peer:
     async def close(self) -> None:
         await self._client.close()
 
+    async def send_bytes(self, index: int, size: int, cancels: bool) -> None:
+        data = os.urandom(size)
+        sending: asyncio.Task[None] = asyncio.create_task(self._channels[index].send_bytes(
+            data, description=hashlib.sha256(data).hexdigest(),
+            on_progress=lambda _: cancels and sending.cancel()))  # fmt: skip
+        try:
+            await sending
+        except asyncio.CancelledError:
+            raise AuroraLinkError("cancelled", "aborted") from None
+
+    async def receive_bytes(self, index: int, max_bytes: int, closes: bool) -> dict[str, Any]:
+        data, description = await self._channels[index].receive_bytes(max_bytes=max_bytes)
+        if closes:
+            await self.close()
+        return {"size": len(data), "is_intact": description == hashlib.sha256(data).hexdigest()}
+
+    async def join_room(self, name: str) -> str:
+        room = await self._client.join_room(name)
+        room.on("join", self._observe)
+        return room.member_id
+
     async def send_and_close(self, index: int, count: int, size: int) -> None:
         for _ in range(count):
             await self._channels[index].send(bytes(size))
@@ -107,9 +130,16 @@ async def create(peer_id: str, endpoints: list[str], api_key: str | None) -> Non
     await client.__aenter__()
 
 
+async def create_member(key: str, endpoints: list[str], api_key: str | None, name: str) -> str:
+    peers[key] = Peer(AsyncAuroraP2PClient(endpoints, api_key=api_key, auto_register=False))
+    return await peers[key].join_room(name)
+
+
 async def dispatch(name: str, args: list[Any]) -> Any:
     if name == "create":
         return await create(*args)
+    if name == "create_member":
+        return await create_member(*args)
     return await getattr(peers[args[0]], name)(*args[1:])
 
 

@@ -1,0 +1,93 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Follows the video room's guide in Chromium and Firefox, on a site with the defaults of
+`aurora public`. Each visitor's page is a frame, so that its browser's driver can use and reload it.
+"""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+import manual
+from harness import wait_until
+from public_lab import NAME, REQUIREMENTS, UP, public_lab
+from rtc_peers import TIMEOUT_S, Runtime
+
+pytestmark = [pytest.mark.extended("needs root and browsers", minutes=1), *REQUIREMENTS]
+
+FILE_NAME = "<b>notes</b> é.html"
+FILE_BYTES = "Uint8Array.from({ length: 1500000 }, (_, i) => i % 251)"
+
+
+class Visitor:
+    def __init__(self, browser: Runtime, name: str, fragment: str = "") -> None:
+        self.browser, self.name = browser, name
+        page = manual.example("video-room").replace("discovery.example.net", NAME)
+        browser.server.pages["/room.html"] = page
+        browser.evaluate(f"""
+            const frame = Object.assign(document.createElement('iframe'),
+                {{ id: '{name}', src: '/room.html{fragment}', width: 1100, height: 500 }});
+            await new Promise((done) => {{ document.body.appendChild(frame).onload = done; }});""")
+
+    def run(self, script: str) -> Any:
+        """The script has the frame's `page`, and `all`, which selects its elements."""
+        return self.browser.evaluate(f"""
+            const page = document.getElementById('{self.name}').contentWindow;
+            const all = (selector) => [...page.document.querySelectorAll(selector)];
+            {script}""")
+
+    def wait_for(self, expression: str) -> Any:
+        try:
+            return wait_until(lambda: self.run(f"return {expression}"), TIMEOUT_S, expression)[0]
+        finally:
+            print(self.name, "shows", self.run("""return [all('li').map((li) => li.textContent),
+                all('video').map((v) => [v.id, v.videoWidth, v.currentTime, v.paused])]"""))
+
+    def wait_for_others(self, count: int) -> set[str]:
+        """Waits for this many other members, with sound and a playing video. Returns their IDs."""
+        self.wait_for(f"""all('video[id]').length === {count} && all('video[id]').every((video) =>
+            video.videoWidth > 0 && video.currentTime > 0
+            && video.srcObject.getAudioTracks().length === 1)""")
+        return set(self.run("return all('video[id]').map(({ id }) => id)"))
+
+    def share_file_with(self, other: Visitor) -> None:
+        self.run(f"""
+            const [picker] = all('input'), list = new page.DataTransfer();
+            list.items.add(new page.File([{FILE_BYTES}], '{FILE_NAME}'));
+            picker.files = list.files;
+            picker.dispatchEvent(new page.Event('change'));""")
+        self.wait_for(f"all('li').some((line) => line.textContent === 'Sent {FILE_NAME}')")
+        assert other.wait_for("all('a')[0]?.textContent") == FILE_NAME
+        assert other.run(f"""
+            const bytes = new Uint8Array(await (await page.fetch(all('a')[0].href)).arrayBuffer());
+            return bytes.join() === {FILE_BYTES}.join();""")
+
+
+def test_visitors_with_the_same_link_share_video_and_files(tmp_path: Path) -> None:
+    with public_lab(tmp_path) as lab:
+        host = lab.installed_host()
+        host.public(UP)
+        chromium = lab.browser("home", "home NAT", has_camera=True)
+        firefox = lab.browser("office", "only port 443", "firefox", has_camera=True)
+        anna, stranger = Visitor(chromium, "anna"), Visitor(chromium, "stranger")
+        fragment = anna.wait_for("page.location.hash")
+        assert re.fullmatch("#[0-9a-f-]{36}", fragment)
+        assert stranger.wait_for("page.location.hash") != fragment
+
+        ben = Visitor(firefox, "ben", fragment)
+        anna.wait_for_others(1)
+        ben.wait_for_others(1)
+        anna.share_file_with(ben)
+        ben.share_file_with(anna)
+        assert "browser" not in lab.request("/discover")[1]
+        assert lab.status("/v1/groups") == 403
+
+        for reloading, staying in (anna, ben), (ben, anna):
+            before = staying.wait_for_others(1)
+            reloading.run("page.location.reload()")
+            wait_until(lambda: staying.wait_for_others(1) != before, TIMEOUT_S, "a new member")
+            reloading.wait_for_others(1)
+        assert stranger.run("return all('video[id], li').length") == 0
