@@ -57,7 +57,7 @@ void call_counts_put(struct json_writer *json, const char *key, const struct cal
     writer_object_close(json);
 }
 
-static uint64_t count_read(struct span object, const char *name)
+static uint64_t call_count_read(struct span object, const char *name)
 {
     uint64_t count;
 
@@ -71,10 +71,10 @@ struct call_counts call_counts_read(struct span object)
     struct call_counts counts;
 
     for (size_t i = 0; i < CALL_OUTCOMES; i++)
-        counts.outcomes[i] = count_read(object, call_outcome_names[i]);
+        counts.outcomes[i] = call_count_read(object, call_outcome_names[i]);
     for (size_t i = 0; i < CALL_REASONS; i++)
-        counts.reasons[i] = count_read(reasons, call_reason_names[i]);
+        counts.reasons[i] = call_count_read(reasons, call_reason_names[i]);
     for (size_t i = 0; i < CALL_BUCKETS; i++)
-        counts.buckets[i] = count_read(buckets, call_buckets[i].seconds);
+        counts.buckets[i] = call_count_read(buckets, call_buckets[i].seconds);
     return counts;
 }

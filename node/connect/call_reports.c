@@ -14,7 +14,7 @@
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct call_totals totals;
 
-static bool is_string(struct span value)
+static bool value_is_string(struct span value)
 {
     return value.len > 0 && value.data[0] == '"';
 }
@@ -22,7 +22,7 @@ static bool is_string(struct span value)
 /* Returns the index of the name that a JSON value equals, or `count`. */
 static size_t name_find(struct span value, const char *const *names, size_t count)
 {
-    for (size_t i = 0; is_string(value) && i < count; i++)
+    for (size_t i = 0; value_is_string(value) && i < count; i++)
         if (json_scan_equals(value, span_of_text(names[i])))
             return i;
     return count;
@@ -40,7 +40,8 @@ static const char *report_read(struct call_totals *report, struct span outcome_v
     report->counts.outcomes[outcome] = 1;
     if (outcome == CALL_FAILED) {
         report->counts.reasons[name_find(reason, call_reason_names, CALL_OTHER)] = 1;
-        return is_string(reason) ? NULL : "reason: a failed call needs a string, such as \"other\"";
+        return value_is_string(reason) ? NULL
+                                       : "reason: a failed call needs a string, such as \"other\"";
     }
     if (!digits_read(connect_ms, CONNECT_MAX_MS, &report->connect_ms))
         return "connect_ms: a connected call needs a whole number from 0 to 86400000";

@@ -340,14 +340,12 @@ export function csvOf() {
   const archetypes = samples.flatMap((sample) => sample.archetypes);
   const names = [...new Set(archetypes.map(({ name }) => name))];
   const keys = ['time', 'peers', 'came', 'went', 'deaths', 'requests', 'refused', 'messages',
-                'jobs', 'mean_ms'];
+                'jobs', 'mean_ms', 'unauthorized'];
+  if (samples.some(({ calls }) => calls)) keys.push('pages', 'direct', 'relayed', 'failed');
   /* Spreadsheets run cells that begin with one of these as a formula. */
   const cell = (name) => `"${name.replace(/^[=+\-@]/, "'$&").replaceAll('"', '""')}"`;
-  /* These come last, so that the columns of earlier releases keep their positions. */
-  const last = ['unauthorized', ...(samples.some(({ calls }) => calls)
-    ? ['pages', ...CALL_OUTCOMES.map(([, key]) => key)] : [])];
-  return [[...keys, ...names.map(cell), ...last].join(), ...samples.map((sample) => [
-    ...keys.map((key) => sample[key] ?? ''), ...names.map((name) => peersIn(name)(sample) ?? ''),
-    ...last.map((key) => sample[key] ?? sample.calls?.[key] ?? ''),
+  return [[...keys, ...names.map(cell)].join(), ...samples.map((sample) => [
+    ...keys.map((key) => sample[key] ?? sample.calls?.[key] ?? ''),
+    ...names.map((name) => peersIn(name)(sample) ?? ''),
   ].join())].join('\n');
 }

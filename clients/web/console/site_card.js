@@ -5,7 +5,8 @@
 import { make } from '../pages/dom.js';
 import { card, muted, table } from './parts.js';
 import { nodeName, shown } from './phrase.js';
-import { callTotal, connectTime, percentText, suggestsBrokenRelay, sumCalls } from './site_counts.js';
+import { callTotal, connectTime, percentText, suggestsBrokenRelay,
+         sumCalls } from './site_counts.js';
 import { count } from '../pages/words.js';
 
 /** @typedef {import('./site_counts.js').CallCounts} CallCounts */
@@ -63,7 +64,8 @@ function siteHints(fullest, calls) {
   const hints = [];
   if (fullness(fullest) >= NEARLY_FULL)
     hints.push(make('p', { class: 'hint' }, ...shown([nodeName(fullest.name)]),
-      ` is nearly full. It refuses further pages at ${count(fullest.limit, 'stream')}, which is three quarters of `,
+      ` is nearly full. It refuses further pages at ${count(fullest.limit, 'stream')}, `,
+      'which is three quarters of ',
       make('code', {}, '--http-connections'), '. Raise that option, or add a node.'));
   if (suggestsBrokenRelay(calls))
     hints.push(make('p', { class: 'hint' },
