@@ -928,7 +928,7 @@ paths:
         "401": {$ref: "#/components/responses/TokenNeeded"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "409":
-          description: The token has already expired
+          description: The token expired more than a week ago
           content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
         "503":
           description: No other member has responded, so the node cannot tell whether the caller's token is revoked
@@ -2513,7 +2513,7 @@ components:
         credential: {type: string}
     Token:
       type: object
-      required: [id, name, rights, made, ends, revoked, outlives_key]
+      required: [id, name, rights, made, ends, revoked, expired, outlives_key]
       properties:
         id: {type: string}
         name: {type: string, nullable: true}
@@ -2521,6 +2521,8 @@ components:
         made: {type: string, nullable: true}
         ends: {type: string}
         revoked: {type: boolean}
+        expired: {type: boolean, description:
+            "A token with a lifetime of more than a day stays listed for a week after its expiry"}
         outlives_key: {type: boolean, description:
             "Whether the token stays valid after the cluster key is rotated"}
     Problem:

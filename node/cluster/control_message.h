@@ -9,6 +9,7 @@
 #include "node/cluster/bridge/bridge.h"
 
 enum control_message_kind {
+    NOTE_TOKENS_USED = 235,    /* recently used access tokens (token_expiry.h) */
     NOTE_DEPARTURES = 236,     /* removals that the recipient may have missed (loss_sync.h) */
     NOTE_TOKEN_EXPIRING = 237, /* the ID of an access token in use (token_expiry.h) */
     NOTE_HEALTH_STAMPED = 241, /* like NOTE_HEALTH, for nodes of protocol version 8 */

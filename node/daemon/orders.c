@@ -136,7 +136,8 @@ static void register_revoked(struct orders *orders, const char *id, const struct
     struct order order = {.kind = ORDER_REVOKE};
     struct order_peer peer;
 
-    if (!claims_id_read(span_of_text(id), &order.ends_s) || order.ends_s <= token_clock_now_s())
+    if (!claims_id_read(span_of_text(id), &order.ends_s) ||
+        order.ends_s + LISTED_EXPIRED_S <= token_clock_now_s())
         return;
     memcpy(order.what, id, CLAIMS_ID_SIZE);
     if (!order_peer_name(&peer, orders->access, &order) ||

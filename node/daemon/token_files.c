@@ -8,6 +8,8 @@
 
 #include "base/input.h"
 #include "base/mem.h"
+#include "node/registry/access/token_clock.h"
+#include "node/registry/access/token_expiry.h"
 #include "node/system/clock.h"
 #include "node/system/file.h"
 
@@ -46,6 +48,7 @@ void token_files_read(struct access *access, const char *data)
     close(dir);
     revoked_read(access, revoked);
     access_load(access, tokens, clock_wall_ms() / 1000);
+    token_expiry_read(tokens, clock_wall_ms() / 1000);
     mem_free((void *)(uintptr_t)revoked.data);
     mem_free((void *)(uintptr_t)tokens.data);
 }
@@ -66,6 +69,12 @@ static void revoked_write(struct access *access, struct buffer *text)
     }
 }
 
+static void tokens_write(struct access *access, struct buffer *text)
+{
+    access_save(access, text);
+    token_expiry_write(text, token_clock_now_s());
+}
+
 static bool token_file_save(struct access *access, int dir, const char *name, size_t max,
                             void (*write)(struct access *, struct buffer *))
 {
@@ -82,7 +91,7 @@ static bool token_files_save(void *access, int dir)
 {
     bool is_saved = token_file_save(access, dir, REVOKED_NAME, REVOKED_MAX_BYTES, revoked_write);
 
-    return token_file_save(access, dir, TOKENS_NAME, TOKENS_MAX_BYTES, access_save) && is_saved;
+    return token_file_save(access, dir, TOKENS_NAME, TOKENS_MAX_BYTES, tokens_write) && is_saved;
 }
 
 void token_files_write(struct access *access, struct store *store)

@@ -88,14 +88,27 @@ static void find_certificate_end(const struct api *api, struct node_problems *li
 /* The token's name is only for administrators. */
 static void find_token_end(const struct api *api, struct node_problems *list)
 {
-    struct fault fault = {"token-ends", "access token expires soon",
-                          .next_step = "give its clients a new token; see: sudo aurora token list"};
-    uint64_t ends_s = token_expiry_next_s(api_now_s(api));
-    char time[TIME_TEXT_ISO_BYTES];
+    struct token_ends ends = token_expiry_ends(api->options.access, api_now_s(api));
+    struct fault fault = {
+        "token-ends",
+        ends.expired_s != 0 ? "access token has expired" : "access token expires soon",
+        .next_step =
+            "give its clients a new token, and then revoke it; see: sudo aurora token list"};
+    char expired[TIME_TEXT_ISO_BYTES], next[TIME_TEXT_ISO_BYTES];
 
-    if (ends_s != 0)
+    (void)time_text_iso(ends.expired_s * 1000000, expired);
+    (void)time_text_iso(ends.next_s * 1000000, next);
+    if (ends.expired_s != 0 && ends.next_s != 0)
+        node_problems_report(list, &fault,
+                             "an access token that is in use expired at %.19sZ, and another "
+                             "expires at %.19sZ",
+                             expired, next);
+    else if (ends.expired_s != 0)
+        node_problems_report(list, &fault, "an access token that is in use expired at %.19sZ",
+                             expired);
+    else if (ends.next_s != 0)
         node_problems_report(list, &fault, "an access token that is in use expires at %.19sZ",
-                             time_text_iso(ends_s * 1000000, time));
+                             next);
 }
 
 static void find_wrong_clock(const struct api *api, struct node_problems *list)

@@ -17,14 +17,20 @@ token_is_good() {
             -w '%{http_code}' http://127.0.0.1:4780/v1/ice) != 401 ]]
 }
 
+token_has_expired() {
+    local end
+    end=$(token_claim exp) && ((end <= EPOCHSECONDS))
+}
+
 token_revoke() {
     local id
     id=$(token_claim jti) || return 0
-    aurora token revoke "$id" >/dev/null 2>&1 || true # it may have expired, or been revoked
+    aurora token revoke "$id" >/dev/null 2>&1 || true # it may have expired long ago
 }
 
 # Open WebSockets keep their token's permissions. So the old token is revoked if those change, but
-# otherwise stays valid, and pages stay connected.
+# otherwise stays valid, and pages stay connected. An expired one has no pages, and is revoked to
+# end the warning about it.
 token_renew() {
     local permissions token wanted="$can${require_token:+ (check only)}" present
     present=$(cat "$STATE/token.for" 2>/dev/null) || true
@@ -33,7 +39,7 @@ token_renew() {
         token=$(aurora token new "${permissions[@]/#/--can=}" --for 365d \
             --name "visitors of ${host:0:40}") || return
         [[ $require_token ]] || edge_set token "$token"
-        [[ $present == "$wanted" ]] || token_revoke
+        if [[ $present != "$wanted" ]] || token_has_expired; then token_revoke; fi
         file_write "$STATE/token" root "$token"
         file_write "$STATE/token.for" root "$wanted"
     fi

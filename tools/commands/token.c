@@ -155,6 +155,8 @@ static const char *state_of(const json_t *token)
 {
     if (json_is_true(json_object_get(token, "revoked")))
         return "revoked";
+    if (json_is_true(json_object_get(token, "expired")))
+        return "expired";
     return json_is_true(json_object_get(token, "outlives_key")) ? "good" : "expires with its key";
 }
 
@@ -266,9 +268,10 @@ const struct command command_token = {
         "and\n"
         "register:stun tokens. A revoked token is rejected by all nodes immediately.\n"
         "\n"
-        "`aurora token list` shows the unexpired tokens of all nodes. It never shows a token\n"
-        "itself, so revoke one by its id. Tokens in the state `good` survive a key rotation\n"
-        "(`aurora help key`).\n"
+        "`aurora token list` shows the tokens of all nodes. It never shows a token itself, so\n"
+        "revoke one by its id. Tokens in the state `good` survive a key rotation (`aurora help\n"
+        "key`). A token that lasts more than a day stays listed for a week after its expiry;\n"
+        "revoking it ends the warning about its use.\n"
         "\n"
         "example: aurora token new --data /var/lib/aurora --can read --can 'register:agent*'\n"
         "example: aurora token new --can public --can read --can 'register:browser/visitor-*'\n"

@@ -231,6 +231,9 @@ static void on_note(struct api *api, uint64_t node, const struct letter *note)
     case NOTE_TOKEN_EXPIRING:
         token_expiry_on_note(&api->view, api->options.access, text, api_now_s(api));
         break;
+    case NOTE_TOKENS_USED:
+        token_expiry_read(span_of(text.data + 1, text.len - 1), api_now_s(api));
+        break;
     case NOTE_HEALTH:
     case NOTE_HEALTH_STAMPED: checks_on_note(api, text); break;
     case NOTE_HOME_ENDS:
@@ -339,7 +342,7 @@ void api_on_time(struct api *api, bool is_idle)
     }
     answer_cache_sweep(api->cache, now_ms);
     holds_look(api);
-    token_expiry_announce(&api->view, api->options.bridge, api_now_s(api));
+    token_expiry_on_time(&api->view, api->options.access, api->options.bridge, api_now_s(api));
     watch_on_time(api);
     delayed_removals_send(api);
     ADDONS_CALL(api, on_time, api);

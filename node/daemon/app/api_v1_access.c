@@ -14,7 +14,7 @@
 
 /* Writes one access token. `claims` is NULL if only the token's ID is known. */
 static void access_token_put(struct json_writer *json, const char *id, const struct claims *claims,
-                             bool is_revoked, bool is_lasting)
+                             bool is_revoked, bool is_lasting, uint64_t now_s)
 {
     char time[TIME_TEXT_ISO_BYTES];
     uint64_t ends_s = 0;
@@ -28,6 +28,7 @@ static void access_token_put(struct json_writer *json, const char *id, const str
                       claims != NULL ? time_text_iso(claims->made_s * 1000000, time) : NULL);
     writer_put_string(json, "ends", time_text_iso(ends_s * 1000000, time));
     writer_put_bool(json, "revoked", is_revoked);
+    writer_put_bool(json, "expired", ends_s <= now_s);
     writer_put_bool(json, "outlives_key", is_lasting);
     writer_object_close(json);
 }
@@ -52,9 +53,11 @@ static void access_tokens_put(struct access *access, uint64_t now_s, struct json
         at += order <= 0;
         revoked_at += order >= 0;
         if (order > 0 && claims_id_read(span_of_text(id), &ends_s) && ends_s > now_s)
-            access_token_put(json, id, NULL, true, false);
-        else if (order <= 0 && listed_read(token.listed.text, &claims))
-            access_token_put(json, token.listed.id, &claims, token.is_revoked, token.is_lasting);
+            access_token_put(json, id, NULL, true, false, now_s);
+        else if (order <= 0 && !listed_is_over(&token.listed, now_s) &&
+                 listed_read(token.listed.text, &claims))
+            access_token_put(json, token.listed.id, &claims, token.is_revoked, token.is_lasting,
+                             now_s);
     }
 }
 
@@ -258,8 +261,9 @@ void api_v1_revoke(struct api *api, const struct api_call *call)
         api_error(api, call->exchange, 400, "id: must be a token ID of 24 hexadecimal digits");
         return;
     }
-    if (order.ends_s <= api_now_s(api)) {
-        api_error(api, call->exchange, 409, "id: this token has already expired");
+    if (order.ends_s + LISTED_EXPIRED_S <= api_now_s(api)) {
+        api_error(api, call->exchange, 409,
+                  "id: this token has already expired, more than a week ago");
         return;
     }
     text_take(call->id, order.what, sizeof order.what);

@@ -13,6 +13,7 @@
 #include "crypto/hash.h"
 #include "crypto/hidden.h"
 #include "node/registry/access/grant.h"
+#include "node/registry/access/listed_peer.h"
 #include "node/system/log.h"
 
 /* Name of a short-lived token, for the log. Such tokens are not in the token list. */
@@ -263,7 +264,7 @@ bool access_is_local(struct access *access, const struct claims *claims)
 
 /* --- Checking tokens --- */
 
-static bool token_is_listed(struct access *access, const struct claims *claims, struct span token)
+bool access_is_listed(struct access *access, const struct claims *claims, struct span token)
 {
     char text[LISTED_TEXT_SIZE];
 
@@ -273,6 +274,13 @@ static bool token_is_listed(struct access *access, const struct claims *claims, 
     bool is_there = listed != NULL && token_is_lasting(access, listed);
     pthread_mutex_unlock(&access->lock);
     return is_there;
+}
+
+bool access_is_signed(struct access *access, struct span token)
+{
+    char signer[HEX_SIZE(SEAL_TAG_BYTES)];
+
+    return signer_find(access, token, signer);
 }
 
 const char *access_check(struct access *access, struct span token, uint64_t now_s,
@@ -287,10 +295,10 @@ const char *access_check(struct access *access, struct span token, uint64_t now_
     if (strcmp(claims->cluster, access->cluster) != 0)
         return "it is for another cluster";
     if (claims->ends_s <= now_s)
-        return "it has expired";
+        return ACCESS_EXPIRED;
     /* Verify the signature last, because this is the slowest check. */
     bool is_signed = signer_find(access, token, claims->signer);
-    claims->is_lasting = token_is_listed(access, claims, token);
+    claims->is_lasting = access_is_listed(access, claims, token);
     if (!is_signed && !claims->is_lasting)
         return "it is not signed with this cluster's key";
     return access_is_revoked(access, claims->id) ? "it was revoked" : NULL;
@@ -491,39 +499,6 @@ struct claims access_describe(struct access *access, const char *id)
     return claims;
 }
 
-/* A peer with which another node has published an entry of its token list, so that all nodes have
- * the same list. `hidden` is the encrypted entry, and `text` the decrypted one. */
-struct listed_peer {
-    char name[sizeof ACCESS_LISTED_PREFIX - 1 + CLAIMS_ID_SIZE];
-    const char *id; /* points into `name` */
-    uint8_t tag[HIDDEN_TAG_BYTES];
-    uint8_t hidden[LISTED_TEXT_SIZE];
-    size_t len;
-    char text[LISTED_TEXT_SIZE];
-};
-
-/* Parses the ID of a peer that publishes a token (NAME-TAG), and decodes its encrypted entry for
- * the token list. Returns false if either is malformed or the token has expired. */
-static bool listed_peer_read(struct listed_peer *listed_peer, struct span peer_id,
-                             struct span hidden, uint64_t now_s)
-{
-    const size_t prefix = sizeof ACCESS_LISTED_PREFIX - 1, name_len = sizeof listed_peer->name - 1;
-    const char *text = (const char *)peer_id.data;
-    uint64_t ends_s;
-
-    if (peer_id.len != name_len + 1 + 2 * HIDDEN_TAG_BYTES ||
-        memcmp(text, ACCESS_LISTED_PREFIX, prefix) != 0)
-        return false;
-    memcpy(listed_peer->name, text, name_len);
-    listed_peer->name[name_len] = '\0';
-    listed_peer->id = listed_peer->name + prefix;
-    return claims_id_read(span_of_text(listed_peer->id), &ends_s) && ends_s > now_s &&
-           hex_decode(text + name_len + 1, 2 * HIDDEN_TAG_BYTES, listed_peer->tag,
-                      sizeof listed_peer->tag) &&
-           base64_decode(BASE64_URL, (const char *)hidden.data, hidden.len, listed_peer->hidden,
-                         sizeof listed_peer->hidden - 1, &listed_peer->len);
-}
-
 /* Decrypts the entry for the token list by trying all keys. Returns a set with the key that worked
  * (known_keys.h), or 0 if none did. */
 static uint8_t listed_peer_decrypt(const struct access *access, struct listed_peer *listed_peer)
@@ -546,6 +521,23 @@ static uint8_t listed_peer_decrypt(const struct access *access, struct listed_pe
     return (uint8_t)(1u << (key - 1));
 }
 
+/* Returns the new entry, or NULL if the token is over or the list is full. */
+static struct listed *listed_peer_add(struct access *access, const struct listed_peer *listed_peer,
+                                      uint64_t now_s)
+{
+    struct listed heard = {0};
+    uint64_t ends_s = 0;
+
+    memcpy(heard.id, listed_peer->id, sizeof heard.id);
+    memcpy(heard.text, listed_peer->text, listed_peer->len);
+    if (listed_is_over(&heard, now_s))
+        return NULL;
+    if (access->list.count == LISTED_MAX && claims_id_read(span_of_text(heard.id), &ends_s) &&
+        ends_s > now_s)
+        token_list_expire(&access->list, now_s);
+    return token_list_add(&access->list, &access->revoked, heard.id, heard.text);
+}
+
 bool access_hear_listed(struct access *access, struct span peer_id, struct span hidden,
                         uint64_t now_s)
 {
@@ -558,7 +550,7 @@ bool access_hear_listed(struct access *access, struct span peer_id, struct span 
     struct listed *listed =
         key != 0 ? token_list_find(&access->list, listed_peer.id, listed_peer.text) : NULL;
     if (listed == NULL && key != 0)
-        listed = token_list_add(&access->list, &access->revoked, listed_peer.id, listed_peer.text);
+        listed = listed_peer_add(access, &listed_peer, now_s);
     bool is_news = listed != NULL && !(listed->keys & key);
     if (is_news) {
         listed->keys |= key;
@@ -569,6 +561,13 @@ bool access_hear_listed(struct access *access, struct span peer_id, struct span 
 }
 
 /* --- Persistence --- */
+
+void access_request_save(struct access *access)
+{
+    pthread_mutex_lock(&access->lock);
+    access_wake(access);
+    pthread_mutex_unlock(&access->lock);
+}
 
 void access_save(struct access *access, struct buffer *out)
 {

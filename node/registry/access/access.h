@@ -71,8 +71,15 @@ bool access_grant(struct access *, const struct claims *by, const struct claims 
 /* Returns true for an administrator's token that this node has just issued through its control
  * socket, for a command on its own machine. */
 bool access_is_local(struct access *, const struct claims *);
-/* If the token is valid, sets `claims` and returns NULL. Otherwise returns the reason. */
+#define ACCESS_EXPIRED "it has expired"
+/* If the token is valid, sets `claims` and returns NULL. Otherwise returns the reason. With
+ * ACCESS_EXPIRED, `claims` is set too, but anybody may have made it up. */
 const char *access_check(struct access *, struct span token, uint64_t now_s, struct claims *);
+/* Returns true if the token list contains the hash of exactly this token, including its signature,
+ * and the token stays valid whichever key has signed it. */
+bool access_is_listed(struct access *, const struct claims *, struct span token);
+/* Returns true if one of the cluster's keys has signed the token. This is slow. */
+bool access_is_signed(struct access *, struct span token);
 /* Returns true if a token that was valid earlier has been revoked, or if its key has been
  * removed. */
 bool access_is_void(struct access *, const struct claims *);
@@ -136,6 +143,8 @@ bool access_hear_listed(struct access *, struct span peer_id, struct span hidden
 /* Sets the event loop to wake after any change to the keys, the token list or the revoked tokens.
  * NULL turns this off. */
 void access_set_wake(struct access *, struct loop_wake *);
+/* Wakes the event loop as a change does, so that it saves the files of tokens. */
+void access_request_save(struct access *);
 /* Saves the token list, and when this node first saw each of the cluster's keys. */
 void access_save(struct access *, struct buffer *out);
 /* Loads what access_save wrote. Call this before access_set_keys. */

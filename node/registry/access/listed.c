@@ -83,6 +83,21 @@ static bool listed_is_short(const struct listed *listed)
            listed_read(listed->text, &claims) && ends_s <= claims.made_s + LISTED_SHORT_S;
 }
 
+static bool listed_has_expired(const struct listed *listed, uint64_t now_s)
+{
+    uint64_t ends_s;
+
+    return !claims_id_read(span_of_text(listed->id), &ends_s) || ends_s <= now_s;
+}
+
+bool listed_is_over(const struct listed *listed, uint64_t now_s)
+{
+    uint64_t week_ago_s = now_s > LISTED_EXPIRED_S ? now_s - LISTED_EXPIRED_S : 0;
+
+    return listed_has_expired(listed, now_s) &&
+           (listed_has_expired(listed, week_ago_s) || listed_is_short(listed));
+}
+
 void token_list_free(struct token_list *list)
 {
     while (list->count > 0)
@@ -177,10 +192,10 @@ void token_list_expire(struct token_list *list, uint64_t now_s)
 
     for (size_t i = 0; i < list->count; i++) {
         struct listed *listed = list->all[i];
-        uint64_t ends_s;
+        bool must_make_room = i == 0 && list->count == LISTED_MAX;
 
-        if (listed->keys != 0 && claims_id_read(span_of_text(listed->id), &ends_s) &&
-            ends_s > now_s) {
+        if (listed->keys != 0 && !listed_is_over(listed, now_s) &&
+            !(must_make_room && listed_has_expired(listed, now_s))) {
             list->all[kept++] = listed;
             continue;
         }

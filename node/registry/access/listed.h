@@ -25,6 +25,9 @@
  * one for each visitor cannot fill it. */
 #define LISTED_SHORT_S   86400
 #define LISTED_SHORT_MAX (LISTED_MAX / 2)
+/* Tokens with a longer lifetime stay listed for a week after their expiry. For that time, their use
+ * causes a warning (token_expiry.h), which the administrator can end by revoking them. */
+#define LISTED_EXPIRED_S (UINT64_C(7) * 86400)
 
 /* Maximum size of a token's list entry. Once encrypted and base64-encoded, it must fit into a
  * peer's metadata. It is encrypted because not everybody who may read peers should know who has
@@ -48,6 +51,9 @@ struct listed {
  * even if the key that signed it is removed. */
 bool listed_is_lasting(const struct listed *, const struct known_keys *);
 
+/* Returns true if the token has expired, and LISTED_EXPIRED_S does not keep it listed. */
+bool listed_is_over(const struct listed *, uint64_t now_s);
+
 /* The token list, sorted by ID. Since each ID begins with the expiry time, this also sorts by
  * expiry time. */
 struct token_list {
@@ -65,8 +71,8 @@ struct listed *token_list_find(const struct token_list *, const char *id, const 
  * list is full, replaces the entry of a revoked token, or returns NULL if there is none. */
 struct listed *token_list_add(struct token_list *, const struct revoked *, const char *id,
                               const char *text);
-/* Removes entries that have expired, and those whose `keys` have all been dropped by the
- * cluster. */
+/* Removes entries that are over, and those whose `keys` have all been dropped by the cluster. If
+ * the list is full, an expired token also gives up its slot. */
 void token_list_expire(struct token_list *, uint64_t now_s);
 /* Updates the entries after the cluster's keys have changed. */
 void token_list_follow(struct token_list *, const struct known_keys *was,

@@ -106,6 +106,8 @@ static struct caller caller_for(struct api *api, struct span token)
     if (*kept != NULL && hash_equal(kept_hash, &hash) && (*kept)->ends_s > api_now_s(api))
         return (struct caller){.claims = *kept};
     const char *fault = access_check(access, token, api_now_s(api), &claims);
+    if (fault != NULL && strcmp(fault, ACCESS_EXPIRED) == 0)
+        token_expiry_note_expired(access, &claims, token, api_now_s(api));
     if (fault != NULL)
         return (struct caller){.fault = fault};
     if (*kept == NULL)

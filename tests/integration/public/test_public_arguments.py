@@ -38,8 +38,8 @@ def test_visitors_cannot_get_an_operators_permission(permission: str) -> None:
 ])  # fmt: skip
 def test_rooms_is_saved_where_release_1_9_0_ignores_it(given: str, older: str, loaded: str) -> None:
     script = """source "$0"; CONFIG=; file_write() { echo "$3"; }; settings_take "$@"; echo "$can"
-        saved=$(settings_save); grep '^can ' <<<"$saved"; settings_load <(echo "$saved"); echo "$can"
-    """
+        saved=$(settings_save); grep '^can ' <<<"$saved"
+        settings_load <(echo "$saved"); echo "$can"; """
     options = [f"can={permission}" for permission in given.split()]
     output = run("bash", "-euc", script, ROOT / "packaging/public/settings.bash", *options)
     assert output.splitlines() == [loaded, f"can {older}", loaded]

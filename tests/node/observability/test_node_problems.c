@@ -159,10 +159,10 @@ Test(node_problems, held_copies_and_many_deletions_are_listed)
     assert_listed_after(0, "");
 }
 
-Test(node_problems, token_is_listed_while_it_is_used)
+Test(node_problems, short_lived_token_is_listed_while_a_service_uses_it)
 {
     uint64_t now_s = stage->wall_ms / 1000;
-    struct claims claims = {.id = "a", .made_s = now_s - 29 * 86400, .ends_s = now_s + 86400};
+    struct claims claims = {.id = "a", .made_s = now_s - 23 * 3600, .ends_s = now_s + 3600};
 
     token_expiry_note(&claims, TOKEN_OF_SERVICE, now_s);
     assert_listed_after(0, "n1 token-ends;");
