@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tests a room's member in a page that enters Chromium's back/forward cache."""
+"""Tests rooms and call reports in Chromium's pages, also in its back/forward cache."""
 
 import pytest
 
@@ -52,3 +52,18 @@ def test_joining_outlasts_a_failed_attempt(tab):  # noqa: F811
         client.once('failover', () => Object.assign(window, real));
         return (await client.joinRoom('secret')).memberId.length;
     """) == 16
+
+
+def test_reports_need_both_the_option_and_the_nodes_support(tab):  # noqa: F811
+    assert tab.run("""
+        const sent = [], { send } = WebSocket.prototype;
+        WebSocket.prototype.send = function (text) {
+          if (JSON.parse(text).type === 'call') sent.push(text);
+          send.call(this, text);
+        };
+        const clients = [await start('silent', { reportCalls: false }), await start('older'),
+                         await start('usual')];
+        clients[1].socket.acceptsCallReports = false;
+        for (const client of clients) await client.connect('absent').catch(() => {});
+        return sent.map((text) => JSON.parse(text));
+    """) == [{"type": "call", "outcome": "failed", "reason": "unavailable"}]

@@ -16,7 +16,7 @@ from call_lab import in_release_check
 from harness import wait_until
 from internet import NETWORKS
 from network_lab import ALLOCATIONS_MAX, Site, site_fixture, sites  # noqa: F401 (fixtures)
-from rtc_peers import TIMEOUT_S
+from rtc_peers import TIMEOUT_S, PeerError
 
 pytestmark = pytest.mark.extended("needs root, browsers, HAProxy and coturn", minutes=1)
 
@@ -44,6 +44,28 @@ def test_direct_call_allocates_no_relay(site: Site, browser: str) -> None:
                                      in_release_check("python")])  # fmt: skip
 def test_networks_connect(site: Site, program: str, network: str, other: str) -> None:
     assert_relayed_call(site, (program, network), ("chromium", other))
+
+
+@one_host
+@pytest.mark.parametrize("program", ["chromium", in_release_check("firefox"),
+                                     in_release_check("python")])  # fmt: skip
+def test_the_node_counts_each_outcome(site: Site, program: str) -> None:
+    def count(outcome: str) -> int:
+        status = json.loads(site.servers[0].aurora("status", "--json"))
+        return int(status.get("calls_last_hour", {}).get(outcome, 0))
+
+    def call_absent_peer() -> None:
+        with pytest.raises(PeerError):
+            site.peer(program, "home NAT").connect("absent")
+
+    for outcome, call in {
+        "relayed": lambda: assert_relayed_call(site, (program, "home NAT"), ("chromium", "no UDP")),
+        "direct": lambda: site.direct_call(program, "chromium neighbour"),
+        "failed": call_absent_peer,
+    }.items():
+        before = count(outcome)
+        call()
+        wait_until(lambda: count(outcome) > before, TIMEOUT_S, f"a {outcome} call is counted")
 
 
 @further
