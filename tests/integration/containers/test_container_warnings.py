@@ -78,6 +78,9 @@ def test_second_restart_with_status_0_is_a_warning_and_no_loss(node: Node, host:
     assert node.get("/v1/problems?for=0&warnings=true").status_code == 503
     assert node.get("/v1/services/web?details=true").json()["losses_total"] == 0
     assert list(node.peers()) == ["n0-shop"]
+    engine.stop(shop)
+    wait_port(node, "n0-later", engine.run("later", WEB).published())  # the stop has been handled
+    assert node_problems(node) == ["n0 container-restarting"]
     engine.remove(shop)
     wait_problems(node)
 

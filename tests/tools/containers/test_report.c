@@ -37,12 +37,12 @@ static json_int_t reported_count(const struct report *report, int at_s)
 
 Test(report, random_restarts_are_reported_while_two_are_less_than_five_minutes_apart)
 {
-    for (uint8_t seed = 1; seed <= HISTORIES; seed++) {
+    for (int seed = 1; seed <= HISTORIES; seed++) {
         struct report report = {0};
         struct prng prng;
         int now_s = 1, count = 0, last_s = -QUIET_S, in_series = 0;
 
-        prng_seed(&prng, (uint8_t[32]){seed});
+        prng_seed(&prng, (uint8_t[32]){(uint8_t)seed});
         inspect(&report, 0, "StartedAt", now_s);
         for (int i = 0; i < RESTARTS; i++) {
             now_s += 1 + (int)prng_below(&prng, 2 * QUIET_S);
@@ -55,8 +55,8 @@ Test(report, random_restarts_are_reported_while_two_are_less_than_five_minutes_a
             }
             inspect(&report, count, "StartedAt", now_s);
             cr_assert_eq(reported_count(&report, last_s + QUIET_S - 1),
-                         in_series > 1 ? in_series : 0, "seed %d", (int)seed);
-            cr_assert_eq(reported_count(&report, last_s + QUIET_S), 0, "seed %d", (int)seed);
+                         in_series > 1 ? in_series : 0, "seed %d", seed);
+            cr_assert_eq(reported_count(&report, last_s + QUIET_S), 0, "seed %d", seed);
         }
         report_free(&report);
     }
