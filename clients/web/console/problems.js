@@ -38,7 +38,7 @@ const OWN_EVENTS = {
 };
 /** @type {Record<string, string[]>} */
 const SHARED_EVENTS = {
-  'token-ends': ['token.expiring'],
+  'token-ends': ['token.expiring', 'token.expired'],
   'duplicate-name': ['conflict.name'],
   'wrong-key': ['packet.unknown_key'],
   'deletions-near-limit': ['deletions.quota'],
