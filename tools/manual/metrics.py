@@ -18,6 +18,7 @@ LISTS = [
     ("node/http/http_stats.h", "HTTP_COUNTERS", "http_{}_total", "counter"),
     ("node/registry/api/api_stats.h", "API_COUNTERS", "http_{}_total", "counter"),
     ("node/registry/api/api_stats.h", "API_GAUGES", "{}", "gauge"),
+    ("node/observability/node_problems.h", "PROBLEM_GAUGES", "{}", "gauge"),
 ]
 # A metric is listed under the first heading whose pattern matches the start of its name.
 SECTIONS = {
@@ -25,7 +26,7 @@ SECTIONS = {
     "Membership and failure detection":
         "members|cut_off|mixed|compatible|health|probes|indirect|nacks|accusations|refutations|"
         "deaths|resolve",
-    "Service health": "service",
+    "Service health": "service|containers",
     "HTTP and WebSocket": "http_|view_",
     "Messages and jobs": "letters|messages|published|jobs",
     "WebRTC calls": "call",
@@ -40,7 +41,7 @@ def metrics() -> Iterator[tuple[str, str, str]]:
     """Yields the name (without "aurora_"), type and description of each metric."""
     for path, macro, pattern, kind in LISTS:
         (entries,) = re.findall(rf"#define {macro}\(X\)(.*)", code_of(ROOT / path))
-        for name, text in re.findall(rf"(\w+),\s*({STRING})\)", entries):
+        for name, text in re.findall(rf'(\w+),\s*(?:"[\w-]+",\s*)?({STRING})\)', entries):
             yield pattern.format(name), kind, text_of(text)
     code = code_of(METRICS_C)
     for kind, name, text in re.findall(rf'(gauge|counter)_put\(out,\s*"(\w+)",\s*({STRING})', code):
