@@ -8,6 +8,9 @@ import { pause } from './timers.js';
 
 const GROUP_PREFIX = 'aurora-room-';
 const MEMBER_ID_BYTES = 8;
+/* An older node's refusal does not mention rooms. */
+const REFUSAL_ADVICE =
+  '; rooms need a token that allows them, and Aurora 1.10.0 or later on every node';
 
 export class Rooms {
   /** The members that each subscribed group reaches. A client has one subscription to a group, but
@@ -42,7 +45,7 @@ export class Rooms {
     const group = GROUP_PREFIX + hexOf(new Uint8Array(hash)), inbox = `${group}-${memberId}`;
     /** @type {Room} */
     const room = new Room(group, memberId, {
-      publish: (to, data) => client.publish(to, data),
+      publish: (to, data) => this.#publish(to, data),
       notify: (to, data) => client.nodes.ofGroups?.ask('publish', { group: to, data })
         .catch(() => {}),
       unsubscribe: () => [inbox, group].forEach((each) => this.#unsubscribe(each, room)),
@@ -58,6 +61,18 @@ export class Rooms {
       throw error;
     }
     return room;
+  }
+
+  /** Nodes do not return a message to its connection, so this delivers it to our own members.
+   * @param {string} group @param {object} data @returns {Promise<number>} */
+  async #publish(group, data) {
+    const count = await this.#client.publish(group, data).catch((error) => {
+      if (error.status === 403) error.message += REFUSAL_ADVICE;
+      throw error;
+    });
+    const own = [...this.#subscribers.get(group) ?? []];
+    for (const member of own) member.receive(data);
+    return count + own.length;
   }
 
   #onMissed = (/** @type {{group: string}} */ { group }) => {

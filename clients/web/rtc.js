@@ -52,7 +52,7 @@ export class Call {
       this.#timers.close();
       for (const channel of this.#channels) channel.closeReason ??= error;
       this.#channels.clear();
-      this.#transfers?.abort(error);
+      this.#transfers?.end();
     } else if (connection && !this.#transfers) this.#attach(connection);
     this.#listeners.onChange(this);
   }
@@ -97,7 +97,6 @@ export class Call {
     const { connection, peerId } = this.negotiation;
     const channel = /** @type {Channel} */ (plain);
     Object.assign(channel, { connection, closeReason: null });
-    this.#transfers.addMethods(channel);
     const opened = () => {
       this.isEstablished = true;
       this.#listeners.onChange(this);
@@ -109,6 +108,7 @@ export class Call {
       if (this.#channels.has(channel)) channel.closeReason = droppedError(peerId);
     });
     channel.addEventListener('close', () => this.#onChannelClose(channel));
+    this.#transfers.addMethods(channel); /* after that listener, which sets `closeReason` */
     if (this.#isClosing) channel.close();
     else if (channel.readyState === 'open') opened();
     else channel.addEventListener('open', opened, { once: true });
@@ -132,7 +132,6 @@ export class Call {
     /* Firefox closes the channels of a failed connection without an `error` event. */
     if (connectionState === 'failed') channel.closeReason = negotiation.noPathError();
     const { closeReason } = channel;
-    this.#transfers.close(channel);
     const end = () => negotiation.end(closeReason, closeReason ? END_UNKNOWN_SESSION : END_CLOSED);
     if ((this.#isClosing ? this.#channels : this.#holders).size === 0) {
       if (this.#isClosing || closeReason || this.#channels.size > 0) end();

@@ -21,6 +21,7 @@ export class Transfers {
   #receivers = new Map();
   /** Firefox forgets a channel's stream ID when it closes. @type {WeakMap<Channel, string>} */
   #streamIds = new WeakMap();
+  #isEnded = false;
   #negotiation;
   #createChannel;
 
@@ -43,6 +44,7 @@ export class Transfers {
     const rememberId = () => this.#streamIds.set(parent, String(parent.id));
     rememberId();
     parent.addEventListener('open', rememberId);
+    parent.addEventListener('close', () => this.#onParentClose(parent));
     parent.sendBytes = async (data, options = {}) => {
       this.#check(parent);
       return this.#senderOf(parent).send(data, options);
@@ -66,6 +68,7 @@ export class Transfers {
     const { peerId, peerSendsRounds } = this.#negotiation;
     if (!peerSendsRounds)
       throw new AuroraError('refused', `${peerId} needs Aurora 1.10.0 or later for transfers`);
+    if (this.#isEnded) throw parent.closeReason ?? closedError(peerId);
     const sender = this.#senders.get(parent)
       ?? new Sender(peerId, () => this.#createChannel(String(parent.id), { protocol: PROTOCOL }));
     this.#senders.set(parent, sender);
@@ -79,21 +82,24 @@ export class Transfers {
     return receiver;
   }
 
-  /** @param {Channel} parent has closed */
-  close(parent) {
+  /** @param {Channel} parent */
+  #onParentClose(parent) {
     const streamId = this.#streamIds.get(parent) ?? '';
     const error = parent.closeReason ?? closedError(this.#negotiation.peerId);
     this.#senders.get(parent)?.close(error);
+    if (this.#isEnded) this.#senders.get(parent)?.abort(error);
     this.#receivers.get(streamId)?.close(error);
     this.#receivers.delete(streamId);
     for (const [channel, sender] of this.#senders)
       if (sender.isFinished) this.#senders.delete(channel);
   }
 
-  /** The call has ended. @param {AuroraError | null} cause */
-  abort(cause) {
-    const error = cause ?? closedError(this.#negotiation.peerId);
-    for (const sender of this.#senders.values()) sender.abort(error);
-    for (const receiver of this.#receivers.values()) receiver.close(error);
+  /** The call has ended. Transfers fail only with their parent's `close` event, because a parent
+   * can seem open until then, and a program's loop would wait for a further transfer. */
+  end() {
+    this.#isEnded = true;
+    for (const [parent, sender] of this.#senders)
+      if (parent.readyState === 'closed')
+        sender.abort(parent.closeReason ?? closedError(this.#negotiation.peerId));
   }
 }

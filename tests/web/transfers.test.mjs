@@ -136,9 +136,31 @@ testSeeds('closing a channel settles everything, and closes the transfer channel
 testSeeds('the end of a call fails transfers with its cause', 1, async (ends) => {
   const results = [ends.send(BYTES), ends.send(BYTES), ends.receive(), ends.receive()];
   await ends.link.run(10);
-  for (const end of ends.link.ends) end.abort(new AuroraError('no-path', 'lost'));
+  for (const end of ends.link.ends) end.end();
+  results.push(ends.receive());
+  await ends.link.run(0);
+  assert.deepEqual(new Set(codesOf(...results)), new Set(['pending']), 'the parents seem open');
+  for (const parent of [ends.sender, ends.receiver]) {
+    Object.assign(parent, { readyState: 'closed', closeReason: new AuroraError('no-path', '') });
+    parent.fire('close');
+  }
   await ends.link.run(0);
   assert.deepEqual(new Set(codesOf(...results)), new Set(['no-path']));
+});
+
+testSeeds('the end of a call fails a transfer that awaits its reply', 1, async (ends) => {
+  for (const endsFirst of [true, false]) {
+    const link = new Link(SEED), [sender, receiver] = link.channels();
+    const sent = watch(sender.sendBytes(BYTES.subarray(0, 1)));
+    receiver.receiveBytes();
+    await link.run(3); /* the transfer channel, the offer and `accept` */
+    if (endsFirst) link.ends[0].end();
+    sender.readyState = 'closed';
+    sender.fire('close');
+    if (!endsFirst) link.ends[0].end();
+    await ends.link.run(0);
+    assert.equal(sent.code, 'unavailable');
+  }
 });
 
 testSeeds('channels and directions are independent', 5, async ({ link, send, receiver }) => {

@@ -10,7 +10,7 @@ import hashlib
 import unicodedata
 from typing import Any, Callable, TYPE_CHECKING
 
-from .errors import ROOM_PREFIX, AuroraArgumentError, AuroraError, AuroraStopped
+from .errors import ROOM_PREFIX, AuroraArgumentError, AuroraError, AuroraRefused, AuroraStopped
 from .nodes import Message
 from .room import Room
 from .transport import Transport
@@ -18,6 +18,9 @@ from .transport import Transport
 if TYPE_CHECKING:
     from .aio import AsyncAuroraP2PClient
     from .calls import Calls
+
+# An older node's refusal does not mention rooms.
+REFUSAL_ADVICE = "; rooms need a token that allows them, and Aurora 1.10.0 or later on every node"
 
 
 def group_of(name: Any) -> str:
@@ -55,7 +58,16 @@ class Rooms:
         return room
 
     async def publish(self, group: str, message: Message) -> int:
-        return await self._client.publish(group, message)
+        """Nodes do not return a message to its connection, so this delivers it to our own
+        members."""
+        try:
+            count = await self._client.publish(group, message)
+        except AuroraRefused as error:
+            if error.status != 403:
+                raise
+            raise AuroraRefused(error.url, 403, error.reason + REFUSAL_ADVICE) from None
+        self._deliver({"group": group, "data": message})
+        return count + len(self._subscribers.get(group, ()))
 
     async def subscribe(self, group: str, room: Room) -> None:
         self._subscribers.setdefault(group, set()).add(room)

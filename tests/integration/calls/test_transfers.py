@@ -90,6 +90,17 @@ def test_closing_the_channel_fails_both_sides(
     assert code_of(sent) == code_of(waiting) == code_of(incoming.receive_bytes) == "unavailable"
 
 
+@pytest.mark.parametrize("browser", ["chromium", "firefox"])
+def test_receiving_loop_ends_with_the_call(lab: Lab, browser: str) -> None:  # noqa: F811
+    outgoing, _ = connected(lab, browser, "chromium")
+    assert outgoing.peer.runtime.evaluate(f"""
+        const [channel] = peers['{outgoing.peer.id}'].channels, codes = [];
+        setTimeout(() => channel.connection.close());
+        while (channel.readyState === 'open' && codes.length < 9)
+          await channel.receiveBytes().catch(({{ code }}) => codes.push(code));
+        return codes;""") == ["unavailable"]
+
+
 @pytest.mark.parametrize("source", ["chromium", "python"])
 def test_older_client_is_refused_at_once(lab: Lab, source: str) -> None:  # noqa: F811
     outgoing, incoming = connected(lab, source, "chromium-1.9.0")
@@ -102,7 +113,7 @@ def test_guide_sends_a_tensor_over_an_unreliable_channel(lab: Lab) -> None:  # n
     ends = connected(lab, "chromium", "firefox", ordered=False, maxRetransmits=0)
     send, receive = (
         f"const [channel] = peers['{end.peer.id}'].channels;\n{block.text}"
-        for end, block in zip(ends, manual.blocks("webrtc-transfer"))
+        for end, block in zip(ends, manual.blocks("transfer-tensor"))
     )
     sent = ends[0].peer.runtime.start("evaluate", send)
     seen = ends[1].peer.runtime.evaluate(f"{receive}\nreturn [tensor.length, description]")

@@ -267,6 +267,7 @@ async def test_joining_again_before_leaving_keeps_the_subscription(cluster):
         older, newer = await join(a), await join(a)
         with pytest.raises(AuroraArgumentError, match="^event: "):
             older.on("joined", print)
+        await assert_connected(older, newer)
         await older.leave()
         await assert_connected(newer, await join(b))
 

@@ -36,10 +36,10 @@ def test_a_client_joins_again_before_it_has_left(tab):  # noqa: F811
     """React runs an effect twice, and cleans up the first run while the second one joins."""
     assert tab.run("""
         const client = create();
-        const [first, second] = await Promise.all([1, 2].map(() => client.joinRoom('secret')));
-        await first.leave();
-        window.rooms = [second, await create().joinRoom('secret')];
+        window.rooms = await Promise.all([1, 2].map(() => client.joinRoom('secret')));
     """) is None
+    tab.wait_for("rooms.every(({ members }) => members.size === 1)")
+    assert tab.run("await rooms[0].leave(); rooms[0] = await create().joinRoom('secret')") is None
     tab.wait_for("rooms.every(({ members }) => members.size === 1)")
     assert tab.run("return create().joinRoom('').catch(({ field }) => field)") == "name"
 

@@ -81,7 +81,6 @@ export class Link {
   channels() {
     return this.#pair({}).map((channel, side) => {
       this.ends[side].addMethods(channel);
-      channel.addEventListener('close', () => this.ends[side].close(channel));
       return channel;
     });
   }
