@@ -141,11 +141,15 @@ groups:
         annotations:
           summary: "The certificate of node {{ $labels.instance }} {{ if gt $value 0.0 }}expires in {{ $value | humanizeDuration }}{{ else }}has expired{{ end }}"
           runbook_url: docs/operate/alerts.md#auroracertificateends
+      # The first metric has the time, but falls to 0 at the expiry. Both halves have the same
+      # labels, so one alert continues until the warning ends.
       - alert: AuroraTokenEnds
-        expr: min by (job) (aurora_token_end_seconds > 0) - time()
+        expr: >-
+          min by (job) (aurora_token_end_seconds > 0) - time()
+          or 0 * max by (job) (aurora_token_warning > 0)
         labels: {severity: warning}
         annotations:
-          summary: "An access token that is in use expires in {{ $value | humanizeDuration }}"
+          summary: "An access token that is in use {{ if gt $value 0.0 }}expires in {{ $value | humanizeDuration }}{{ else }}has expired or expires soon{{ end }}"
           runbook_url: docs/operate/alerts.md#auroratokenends
       - alert: AuroraWrongKey
         expr: increase(aurora_drops_total{reason="unknown_key"}[3m]) > 0

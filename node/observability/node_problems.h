@@ -47,7 +47,9 @@ struct node_problems {
     X(containers_missing_middleware, "middleware-missing",                                      \
       "Containers whose middleware this node's catalogue lacks")                                \
     X(containers_restarting, "container-restarting", "Containers that Docker keeps restarting") \
-    X(members_crashing, "crashing", "Nodes that keep crashing, including this one")
+    X(members_crashing, "crashing", "Nodes that keep crashing, including this one")             \
+    X(token_warning, "token-ends",                                                              \
+      "1 while an access token that is in use expires soon or has expired")
 
 /* Returns how many problems had this status, one of PROBLEM_GAUGES, at the last update. Any thread
  * may call this. */

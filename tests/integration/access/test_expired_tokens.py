@@ -65,6 +65,7 @@ def wait_warning(node, expected):
 
     wanted = [f"access token {expected}"] if expected else []
     wait_until(lambda: summaries() == wanted, TIMEOUT_S, f"{node.name} reports {wanted}")
+    assert node.metric("aurora_token_warning") == len(wanted)
 
 
 @pytest.mark.extended("restarts a node, and waits for the list of problems")

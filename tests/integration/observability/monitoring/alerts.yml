@@ -186,6 +186,31 @@ tests:
             exp_annotations:
               summary: An access token that is in use expires in 1d 0h 0m 0s
               runbook_url: docs/operate/alerts.md#auroratokenends
+  - interval: 1m # the token expires after 10 minutes, and is revoked after 20; c is older
+    input_series:
+      - {series: 'aurora_token_end_seconds{job="aurora",instance="a"}', values: '0 600x8 0x15'}
+      - {series: 'aurora_token_end_seconds{job="aurora",instance="b"}', values: '0x25'}
+      - {series: 'aurora_token_end_seconds{job="aurora",instance="c"}', values: '0 600x8 0x15'}
+      - {series: 'aurora_token_warning{job="aurora",instance="a"}', values: '0 1x18 0x5'}
+      - {series: 'aurora_token_warning{job="aurora",instance="b"}', values: '0 1x18 0x5'}
+    alert_rule_test:
+      - {eval_time: 0m, alertname: AuroraTokenEnds, exp_alerts: []}
+      - eval_time: 9m
+        alertname: AuroraTokenEnds
+        exp_alerts:
+          - exp_labels: {severity: warning, job: aurora}
+            exp_annotations:
+              summary: An access token that is in use expires in 1m 0s
+              runbook_url: docs/operate/alerts.md#auroratokenends
+      - eval_time: 10m
+        alertname: AuroraTokenEnds
+        exp_alerts: &token_expired
+          - exp_labels: {severity: warning, job: aurora}
+            exp_annotations:
+              summary: An access token that is in use has expired or expires soon
+              runbook_url: docs/operate/alerts.md#auroratokenends
+      - {eval_time: 19m, alertname: AuroraTokenEnds, exp_alerts: *token_expired}
+      - {eval_time: 20m, alertname: AuroraTokenEnds, exp_alerts: []}
   - interval: 1h # a and b are made for 90 days, c for one; d says only when it ends
     input_series:
       - {series: 'aurora_http_certificate_begin_seconds{instance="a"}', values: '-6048000x9'}
