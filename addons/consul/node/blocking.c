@@ -53,7 +53,9 @@ struct blocking {
     struct list_cache cache;
     struct loopback_cache last_client;
     uint64_t swept_ms, due_ms, resolved_ms;
-    uint64_t swept_state; /* see blocking_state */
+    size_t reading_count;   /* open requests for a list */
+    uint64_t read_ended_ms; /* when the last of them ended */
+    uint64_t swept_state;   /* see blocking_state */
 };
 
 /* --- Requests --- */
@@ -75,6 +77,10 @@ static void list_request_end(struct api *api, struct http_exchange *exchange)
     TAILQ_REMOVE(request->is_asleep ? &blocking->asleep : &blocking->queued, request, next);
     blocking->blocking_count -= request->wanted.index != 0;
     blocking->wide_count -= request->is_wide;
+    if (!request->is_for_key) {
+        blocking->reading_count--;
+        blocking->read_ended_ms = api->http.now_ms;
+    }
     if (request->wanted.index != 0)
         http_conn_count_stream(exchange->conn, false);
     pending_end(exchange);
@@ -275,6 +281,7 @@ static void request_admit(struct api *api, struct http_exchange *exchange,
     request->deadline_ms = api->http.now_ms + (blocks ? request->wanted.wait_ms : CONSUL_HOLD_MS);
     TAILQ_INSERT_TAIL(&blocking->queued, request, next);
     blocking->blocking_count += blocks;
+    blocking->reading_count += !request->is_for_key;
     if (blocks)
         http_conn_count_stream(exchange->conn, true);
     pending_begin(exchange, list_request_end, request);
@@ -390,11 +397,20 @@ void blocking_on_event(struct api *api, const struct gossip_event *event,
         routing_on_peer(&blocking_of(api)->routing, &api->view, record->peer.peer_id);
 }
 
+/* Routes matter only where a proxy reads them. A request reads for as long as it waits. */
+static bool blocking_is_read(const struct api *api)
+{
+    const struct blocking *blocking = blocking_of(api);
+
+    return blocking->reading_count > 0 ||
+           api->http.now_ms < blocking->read_ended_ms + CONSUL_READ_RECENT_MS;
+}
+
 void blocking_find_problems(struct api *api, struct node_problems *list)
 {
     const struct routing *routing = &blocking_of(api)->routing;
 
-    if (!routing->is_loaded) /* no client has read the catalogue */
+    if (!routing->is_loaded || !blocking_is_read(api))
         return;
     clash_find_problems(routing, list);
     missing_find_problems(routing, list);

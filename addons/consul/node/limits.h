@@ -10,6 +10,9 @@
 #define CONSUL_HOLD_MS 1000
 /* How long a blocking query for a key waits for its 404, which clients retry at once. */
 #define CONSUL_KEY_WAIT_MS 1000
+/* How long after the last read a node warns about routes. That outlasts the three minutes for which
+ * Traefik can wait before a retry, and a single read does not reach an alert's five minutes. */
+#define CONSUL_READ_RECENT_MS 240000
 /* Blocking queries may use this share of --http-connections, so that writes still get through. */
 #define CONSUL_BLOCKING_MAX(connections) (((connections) + 1) / 2)
 /* How often a query may repeat `tag` or `node-meta`. Each is compared with every instance. */

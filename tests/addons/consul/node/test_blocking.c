@@ -83,3 +83,54 @@ Test(consul_blocking, query_returns_when_another_service_gives_up_its_router)
     stage_peer(stage, STAGE_OWN, "a", "older", "{}");
     cr_assert(says(query_poll(conn), "r.rule=x"));
 }
+
+/* --- Warnings about routes --- */
+
+static void clash_add(void)
+{
+    static const char labels[] = "{\"labels\":{\"traefik.http.routers.r.rule\":\"x\"}}";
+
+    stage_peer(stage, STAGE_OWN, "a", "older", labels);
+    stage_peer(stage, STAGE_OWN, "b", "web", labels);
+}
+
+static bool warns_after(unsigned seconds)
+{
+    stage_wait(stage, seconds * 1000);
+    while (blocking_turn(&stage->api) == 0)
+        continue;
+    return says(answer_to("GET", "/v1/problems", NULL), "routes-refused");
+}
+
+Test(consul_blocking, route_warning_lasts_between_polls_and_ends_four_minutes_after_the_last)
+{
+    clash_add();
+    cr_assert_not(warns_after(1));
+    for (int poll = 0; poll < 3; poll++) {
+        struct http_conn *conn = query_send(0);
+
+        cr_assert(warns_after(0));
+        cr_assert(hears(conn, 200, ""));
+        cr_assert(warns_after(239));
+    }
+    cr_assert_not(warns_after(1));
+    conn_told("GET /v1/kv/traefik?index=1 HTTP/1.1\r\nHost: n1\r\n\r\n");
+    cr_assert_not(warns_after(0), "a key is not in the catalogue");
+    cr_assert_not(warns_after(2));
+}
+
+Test(consul_blocking, route_warning_lasts_while_a_query_waits)
+{
+    static const char header[] = "X-Consul-Index: ";
+
+    clash_add();
+    const char *list = query_poll(query_send(0));
+    struct http_conn *conn = query_send(strtoull(strstr(list, header) + strlen(header), NULL, 10));
+    for (int minute = 1; minute < 10; minute++) {
+        cr_assert_str_empty(query_poll(conn));
+        cr_assert(warns_after(0), "minute %d", minute);
+    }
+    cr_assert(says(query_poll(conn), header));
+    cr_assert(warns_after(239));
+    cr_assert_not(warns_after(1));
+}
