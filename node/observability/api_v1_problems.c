@@ -65,7 +65,8 @@ static void problem_put(const struct api *api, const struct problem *problem,
     writer_put_string(json, "status", problem_status_name(problem));
     if (problem->node != NULL) {
         writer_put_string(json, "summary", problem->node->summary);
-        writer_put_text(json, "machine", problem->name);
+        writer_put_text(json, "machine",
+                        problem->node->machine.len > 0 ? problem->node->machine : problem->name);
         writer_put_string(json, "cause", problem->node->cause);
         writer_put_string(json, "next_step", problem->node->next_step);
     } else {

@@ -14,6 +14,7 @@
 struct report_reader {
     const struct view *view;
     struct peer_order_place place;
+    const struct blob *peer;
     struct record record;
     struct span container;
     uint8_t room[REPORT_TEXT_BYTES];
@@ -49,6 +50,7 @@ static bool report_next(struct report_reader *reader)
             break;
         if (!peer->is_unlisted)
             continue;
+        reader->peer = peer->record;
         statement_record_of(peer->record, &reader->record);
         if (reader->record.peer.weight != CONTAINER_REPORT_WEIGHT)
             continue;
@@ -92,7 +94,7 @@ void container_problems_find_routes(const struct api *api, struct node_problems 
         struct span reason = report_text(&reader.record, "route_fault", room);
         struct fault fault = {"routes-refused", "container gets no routes",
                               "correct its labels or ports, and recreate it",
-                              .subject = reader.container};
+                              .subject = reader.container, .peer = reader.peer};
 
         if (reason.len > 0 && reader.record.home != api->view.own_tag)
             node_problems_report(list, &fault, "%.*s: %.*s", (int)reader.container.len,

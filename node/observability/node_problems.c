@@ -9,6 +9,7 @@
 
 #include "base/mem.h"
 #include "base/utf8.h"
+#include "node/cluster/view/peer_machine.h"
 #include "node/registry/api/api.h"
 
 #define GAUGE_STATUS(name, status, help) status,
@@ -85,6 +86,15 @@ static void problem_apply_series(struct node_problem *problem, const struct api 
                         (int64_t)(lasted_ms < last_ms ? lasted_ms : last_ms);
 }
 
+static struct span problem_find_machine(const struct view *view, const struct blob *peer)
+{
+    struct record record;
+
+    statement_record_of(peer, &record);
+    const struct view_member *home = view_member_find(view, record.home);
+    return peer_machine_name(view, &record, home != NULL ? home->alive.name : span_of("", 0));
+}
+
 void node_problems_report(struct node_problems *list, const struct fault *fault,
                           const char *cause_format, ...)
 {
@@ -107,6 +117,8 @@ void node_problems_report(struct node_problems *list, const struct fault *fault,
     /* A long label may have been cut within a character. */
     while (!utf8_is_valid(span_of_text(problem.cause)))
         problem.cause[strlen(problem.cause) - 1] = '\0';
+    if (fault->peer != NULL)
+        problem.machine = problem_find_machine(view, fault->peer);
     if (fault->series != NULL)
         problem_apply_series(&problem, list->api, fault->series);
     snprintf(problem.next_step, sizeof problem.next_step, "%s", fault->next_step);

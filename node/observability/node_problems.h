@@ -20,6 +20,7 @@ struct fault {
     struct span subject;              /* if a node can have several such faults */
     /* If not NULL, the fault has lasted from the first to the latest of these restarts. */
     const struct restart_series *series;
+    const struct blob *peer; /* if not NULL, the fault is on the machine of this peer's record */
 };
 
 struct node_problem {
@@ -27,6 +28,7 @@ struct node_problem {
     const char *status; /* one word for programs */
     const char *summary;
     int64_t since_ms, uncounted_ms; /* as in struct problem */
+    struct span machine;            /* where the fault is, if known; empty means the member's */
     char cause[PROBLEM_TEXT_BYTES], next_step[PROBLEM_TEXT_BYTES];
 };
 

@@ -117,11 +117,31 @@ bool labels_select(const json_t *container)
             label_is_boolean(label_find(labels, "traefik.enable"), true));
 }
 
+/* Returns the name of a label that was meant to be traefik.enable, unless that exists too. */
+static const char *labels_misspelt_enable(json_t *labels)
+{
+    const char *key;
+    json_t *value;
+
+    if (label_find(labels, "traefik.enable") != NULL)
+        return NULL;
+    json_object_foreach(labels, key, value) {
+        struct spelling spelling = spelling_check(key);
+        const char *meant = spelling.is_unknown && spelling.meant != NULL ? spelling.meant : "";
+
+        if ((label_is(key, "traefik.*") && strcmp(meant, "enable") == 0) ||
+            (label_is(key, "*.enable") && strcmp(meant, "traefik") == 0))
+            return key;
+    }
+    return NULL;
+}
+
 /* Warns about labels that are misspelt or have no effect. Returns false if Traefik would reject the
  * labels: one container's can apply to its whole service, so they must not reach the node. */
 static bool labels_proofread(const struct conversion *c)
 {
     const char *enable = label_find(c->labels, "traefik.enable"), *key, *idle = NULL;
+    const char *misspelt_enable = labels_misspelt_enable(c->labels);
     bool is_routable = true;
     json_t *value;
 
@@ -136,7 +156,7 @@ static bool labels_proofread(const struct conversion *c)
         else if ((enable == NULL && spelling_after(key, "traefik.*.routers.") != NULL) ||
                  (spelling_after(key, "aurora.") != NULL && !labels_select(c->container)))
             idle = key;
-        if (spelling.breaks_routing)
+        if (spelling.breaks_routing || key == misspelt_enable)
             labels_blame(c);
         is_routable = is_routable && !spelling.breaks_routing;
     }
@@ -576,14 +596,17 @@ json_t *labels_registration(const json_t *container, const json_t *owner, const 
         &(struct conversion){container, owner, labels, warnings, &(bool){false}, NULL}, host);
 }
 
-/* A container requests routes if it is enabled, or has a router and is not disabled. */
+/* A container requests routes if it is enabled, or has a router and is not disabled. A misspelt
+ * traefik.enable shows that intention as well as a correct one. */
 char *labels_route_fault(const json_t *container, const json_t *owner, const char *host)
 {
     json_t *labels = labels_member(container, "Config", "Labels");
-    const char *enable = label_find(labels, "traefik.enable");
+    const char *misspelt = labels_misspelt_enable(labels);
+    const char *enable =
+        misspelt != NULL ? json_text_in(labels, misspelt) : label_find(labels, "traefik.enable");
     json_auto_t *warnings = json_array(), *faults = json_array();
 
-    if (!labels_select(container) || label_is_boolean(enable, false) ||
+    if (label_is_boolean(enable, false) ||
         (!label_is_boolean(enable, true) && !labels_have_prefix(labels, "traefik.*.routers.")))
         return NULL;
     json_decref(labels_convert(

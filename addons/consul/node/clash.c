@@ -122,8 +122,8 @@ void clash_find_problems(const struct routing *routing, struct node_problems *li
 
         if (one->is_gone || !one->is_refused || one->is_in_docker)
             continue;
-        struct fault fault = {"routes-refused", "container gets no routes",
-                              .subject = one->peer_id};
+        struct fault fault = {"routes-refused", "container gets no routes", .subject = one->peer_id,
+                              .peer = one->record};
         clash_text(id, sizeof id, one->peer_id);
         if (one->rival != NULL) {
             fault.next_step = "rename its router, service or middleware; the log event "

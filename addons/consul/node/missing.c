@@ -79,10 +79,10 @@ static void missing_report(const struct container *container, struct node_proble
     struct fault undefined = {"middleware-missing", "container's middleware is missing",
                               "start the container that defines it; if that is on Traefik's host, "
                               "add @docker to the name",
-                              .subject = id};
+                              .subject = id, .peer = container->record};
     struct fault outside = {"routes-refused", "container gets no routes",
                             "define that name in the same Compose project, on the same host",
-                            .subject = id};
+                            .subject = id, .peer = container->record};
 
     if (name.len > 0)
         node_problems_report(

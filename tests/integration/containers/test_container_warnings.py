@@ -139,6 +139,8 @@ def test_only_another_host_with_a_reader_lists_broken_routes(cluster: Cluster, h
     assert proxy.metric("aurora_containers_missing_middleware") == 4
     problems = proxy.get("/v1/problems?for=0")
     assert problems.status_code == 200
+    listed = [one for one in problems.json()["problems"] if one["kind"] == "node"]
+    assert {(one["name"], one["machine"]) for one in listed} == {("n0", "n1")}
     for cause in "n1-misspelt: label traefik.http.routers.misspelt.entrypoint", "port 81":
         assert cause in problems.text
     engine.run("auth", site("auth", {"middlewares.auth.basicauth.users": "ada"}))
@@ -146,6 +148,40 @@ def test_only_another_host_with_a_reader_lists_broken_routes(cluster: Cluster, h
     for name in "login", "chained", "misspelt":
         del expected[f"n1-{name}"]
     wait_warnings(proxy, expected)
+
+
+@pytest.mark.uses_addons
+def test_container_that_requests_routes_but_is_not_enabled(cluster: Cluster, host: Host) -> None:
+    proxy, own = (cluster.add(name, STRICT) for name in ("n0", "n1"))
+    cluster.wait_all_alive()
+    router = {"traefik.http.routers.r.rule": "Host(`r`)"}
+    quiet = {
+        "off": {**router, "traefik.enable": "false"},
+        "misspelt-off": {**router, "traefik.enabled": "false"},
+        "overruled": {**router, "traefik.enabled": "true", "traefik.enable": "false"},
+        "one-off": {**router, "traefik.enabled": "true", "com.docker.compose.oneoff": "True"},
+        "other-label": {"traefik.dokcer": "true", "treafik.docker.lbswarm": "true"},
+    }
+    refused = {
+        "misspelt": ({**router, "traefik.enabled": "true"}, 'did you mean "enable"'),
+        "default-rule": ({"treafik.enable": "true"}, 'did you mean "traefik"'),
+        "invalid": ({**router, "traefik.enable": "yes"}, "neither true nor false"),
+        "forgotten": (router, "without traefik.enable=true"),
+    }
+    host.follow(own)
+    host.engine.run("unpublished", refused["misspelt"][0], ports=())
+    for name, labels in quiet.items():
+        host.engine.run(name, labels)
+    running = [host.engine.run(name, labels) for name, (labels, _) in refused.items()]
+    assert proxy.get("/v1/catalog/services").ok
+    wait_warnings(proxy, {f"n1-{name}": "routes-refused" for name in refused})
+    for problem in proxy.get("/v1/problems").json()["problems"]:
+        name, _, cause = problem["cause"].removeprefix("n1-").partition(":")
+        assert refused[name][1] in cause
+    assert proxy.peers() == {}
+    for one in running:
+        host.engine.stop(one)
+    wait_warnings(proxy, {})
 
 
 def test_visitor_cannot_forge_a_report(cluster: Cluster) -> None:
