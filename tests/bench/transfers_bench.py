@@ -27,8 +27,12 @@ WARM_UP_MB = 1  # opens Aurora's transfer channel, and lets the browser compile 
 WAYS = ("plain", "aurora", "peerjs")
 FLAGS = ("--disable-features=WebRtcHideLocalIpsWithMdns", "--js-flags=--expose-gc")
 # Chromium offers only the address of its default route. This one leads nowhere, and the browsers'
-# packets to that address take the loopback interface.
-DEFAULT_ROUTE = """link add eth0 up type veth peer name eth1
+# packets to that address take the loopback interface. An IPv6 address would become usable a moment
+# later, and Chromium aborts its requests at such a change.
+DEFAULT_ROUTE = """link add eth0 type veth peer name eth1
+link set eth0 addrgenmode none
+link set eth1 addrgenmode none
+link set eth0 up
 link set eth1 up
 address add 192.0.2.1/24 dev eth0
 route add default dev eth0

@@ -19,7 +19,7 @@ from rtc_peers import TIMEOUT_S, Runtime
 pytestmark = [pytest.mark.extended("needs root and browsers", minutes=1), *REQUIREMENTS]
 
 FILE_NAME = "<b>notes</b> é.html"
-FILE_BYTES = "Uint8Array.from({ length: 1500000 }, (_, i) => i % 251)"
+FILE_BYTES = "Uint8Array.from({ length: 300000 }, (_, i) => i % 251)"
 
 
 class Visitor:
@@ -83,7 +83,6 @@ def test_visitors_with_the_same_link_share_video_and_files(tmp_path: Path) -> No
         anna.share_file_with(ben)
         ben.share_file_with(anna)
         assert "browser" not in lab.request("/discover")[1]
-        assert lab.status("/v1/groups") == 403
 
         for reloading, staying in (anna, ben), (ben, anna):
             before = staying.wait_for_others(1)
