@@ -104,7 +104,7 @@ export class IceServers {
     const url = this.#servers.map(relayUrlOf).find(Boolean);
     if (url) return `the TURN relay ${url} also failed`;
     const problem = this.#problem ? ` (${this.#problem})` : '';
-    return `add a TURN server, see docs/addons/webrtc.md${problem}`;
+    return `add a TURN server, see docs/develop/webrtc.md${problem}`;
   }
 
   close() {

@@ -337,7 +337,7 @@ export class Nodes extends Emitter {
     await this.ask({ path: '/health' }); /* throws a better error if no node answers at all */
     this.refused();
     return faultOf(this.current, 'no-websocket',
-      `cannot open a WebSocket, which ${what} require: see docs/addons/webrtc.md`);
+      `cannot open a WebSocket, which ${what} require: see docs/develop/webrtc.md`);
   }
 
   /** Ends one use of a WebSocket, such as `watch`. Closes the WebSocket if that was the last one.

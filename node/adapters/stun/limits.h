@@ -14,7 +14,7 @@
 #define STUN_ANSWER_MAX_BYTES 76
 
 /* Rate limit: answers per second to one address. A whole office may share an address, and each
- * browser sends one or two requests per connection. docs/addons/webrtc.md documents this limit. */
+ * browser sends one or two requests per connection. docs/develop/webrtc.md documents this limit. */
 #define STUN_ANSWERS_PER_S 100
 
 /* How many datagrams to read from one socket before serving the others. */

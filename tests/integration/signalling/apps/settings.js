@@ -6,6 +6,6 @@
 export const settings = Object.fromEntries(new URLSearchParams(location.search));
 
 /** STUN and TURN servers. None are needed to connect pages on the same machine. Real applications
- * get them from a node: see `GET /v1/ice` in docs/addons/webrtc.md.
+ * get them from a node: see `GET /v1/ice` in docs/develop/webrtc.md.
  * @type {RTCIceServer[]} */
 export const iceServers = [];
