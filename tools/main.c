@@ -89,8 +89,11 @@ static const char global_help[] =
 /* Pipes get the whole text, because scripts and shell completions search it for options. */
 static void print_help(bool wants_all)
 {
-    puts("aurora - command-line client for Aurora service discovery\n"
+    puts("aurora - command-line client for Aurora\n"
          "\n"
+         "Aurora lets browsers and programs find each other, and connect over WebRTC.\n"
+         "\n"
+         "  sudo aurora public up example.net --agree-tos        # serve the internet\n"
          "  aurora run --archetype web --port 8080 --check tcp -- ./server\n"
          "                                                       # register a service\n"
          "  aurora peers --archetype web                         # find it, from any node\n"

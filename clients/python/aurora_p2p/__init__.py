@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A client for Aurora, a decentralized service discovery server.
+"""A client for Aurora, which lets browsers and programs find each other and connect.
 
     from aurora_p2p import AuroraP2PClient
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//! Client for Aurora, a decentralized service discovery server. Start with [`DiscoveryClient`].
+//! Client for Aurora, which lets programs find each other. Start with [`DiscoveryClient`].
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
 

@@ -8,7 +8,9 @@
 #define INDENT  25 /* column where the option descriptions start */
 
 static const char before[] =
-    "aurora-node - a node of Aurora, the decentralized service discovery server\n"
+    "aurora-node - a node of Aurora\n"
+    "\n"
+    "Aurora lets browsers and programs find each other, and connect over WebRTC.\n"
     "\n"
     "Usage: aurora-node [OPTION]...\n"
     "\n"

@@ -79,7 +79,7 @@ def test_cached_choice_outlasts_a_node_that_returns_empty(cluster, node):
 def test_readme_programs_wait_for_the_local_node(own_network, cluster, programs):  # noqa: F811
     for name in ("python", "web"):
         page = (ROOT / "clients" / name / "README.md").read_text()
-        language, text = re.search(r"```(\w+)\n(.*?)```", page, re.S).groups()
+        language, text = re.search(r"```(python|js)\n(.*?)```", page, re.S).groups()
         assert text.count("\n") < 10
         RUN[language](programs, text)
         programs.all[-1].says("retrying")

@@ -47,7 +47,6 @@ ENDLESS = {
     "messages-publishsubscribe-groups": ["^published"],
     "python-watch": [],
     "javascript-register": [],
-    "webrtc-connect-two-browsers": ["window 0: .* says hello", "window 1: .* says hello"],
 }
 # Examples that continue an earlier one.
 CONTINUES = {
@@ -242,8 +241,9 @@ def test_endless_example_prints_the_documented_lines(
     programs.end(are_endless=True)
 
 
-def test_readme_connects_two_browsers(demo: None, programs: Programs) -> None:
-    blocks = manual.parse((ROOT / "README.md").read_text(encoding="utf-8"))
+@pytest.mark.parametrize("readme", ["README.md", "clients/web/README.md"])
+def test_readme_connects_two_browsers(demo: None, programs: Programs, readme: str) -> None:
+    blocks = manual.parse((ROOT / readme).read_text(encoding="utf-8"))
     (page,) = [block.text for block in blocks if block.language == "html"]
     run_html(programs, page)
     programs.print_all(["^window 0: hello from ", "^window 1: hello from "])
