@@ -12,6 +12,7 @@
 #include "tools/client/json_text.h"
 #include "tools/containers/binding.h"
 #include "tools/containers/inspection.h"
+#include "tools/containers/label.h"
 #include "tools/containers/spelling.h"
 
 #define PORT_LABEL "traefik.*.services.*.loadbalancer.server.port"
@@ -52,26 +53,6 @@ static const char *text_or_empty(const json_t *value)
     return json_is_string(value) ? json_string_value(value) : "";
 }
 
-static bool label_is(const char *label, const char *pattern)
-{
-    const char *rest = spelling_after(label, pattern);
-
-    return rest != NULL && *rest == '\0';
-}
-
-/* Returns the value of a label whose name may have any case, or NULL. */
-static const char *label_find(json_t *labels, const char *name)
-{
-    const char *key;
-    json_t *value;
-
-    json_object_foreach(labels, key, value) {
-        if (label_is(key, name))
-            return text_or_empty(value);
-    }
-    return NULL;
-}
-
 static bool labels_have_prefix(json_t *labels, const char *pattern)
 {
     const char *key;
@@ -82,14 +63,6 @@ static bool labels_have_prefix(json_t *labels, const char *pattern)
             return true;
     }
     return false;
-}
-
-/* Accepts the spellings that Traefik does. */
-static bool label_is_boolean(const char *text, bool wanted)
-{
-    return text != NULL &&
-           (strcasecmp(text, wanted ? "true" : "false") == 0 ||
-            strcasecmp(text, wanted ? "t" : "f") == 0 || strcmp(text, wanted ? "1" : "0") == 0);
 }
 
 const char *labels_container_name(const json_t *container)
@@ -117,31 +90,12 @@ bool labels_select(const json_t *container)
             label_is_boolean(label_find(labels, "traefik.enable"), true));
 }
 
-/* Returns the name of a label that was meant to be traefik.enable, unless that exists too. */
-static const char *labels_misspelt_enable(json_t *labels)
-{
-    const char *key;
-    json_t *value;
-
-    if (label_find(labels, "traefik.enable") != NULL)
-        return NULL;
-    json_object_foreach(labels, key, value) {
-        struct spelling spelling = spelling_check(key);
-        const char *meant = spelling.is_unknown && spelling.meant != NULL ? spelling.meant : "";
-
-        if ((label_is(key, "traefik.*") && strcmp(meant, "enable") == 0) ||
-            (label_is(key, "*.enable") && strcmp(meant, "traefik") == 0))
-            return key;
-    }
-    return NULL;
-}
-
 /* Warns about labels that are misspelt or have no effect. Returns false if Traefik would reject the
  * labels: one container's can apply to its whole service, so they must not reach the node. */
 static bool labels_proofread(const struct conversion *c)
 {
     const char *enable = label_find(c->labels, "traefik.enable"), *key, *idle = NULL;
-    const char *misspelt_enable = labels_misspelt_enable(c->labels);
+    const char *misspelt_enable = label_find_misspelt_enable(c->labels);
     bool is_routable = true;
     json_t *value;
 
@@ -601,7 +555,7 @@ json_t *labels_registration(const json_t *container, const json_t *owner, const 
 char *labels_route_fault(const json_t *container, const json_t *owner, const char *host)
 {
     json_t *labels = labels_member(container, "Config", "Labels");
-    const char *misspelt = labels_misspelt_enable(labels);
+    const char *misspelt = label_find_misspelt_enable(labels);
     const char *enable =
         misspelt != NULL ? json_text_in(labels, misspelt) : label_find(labels, "traefik.enable");
     json_auto_t *warnings = json_array(), *faults = json_array();
