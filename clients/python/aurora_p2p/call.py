@@ -301,7 +301,7 @@ class Call:
     def _receive_channel(self, raw: Any) -> None:
         if raw.protocol == PROTOCOL:
             self._transfers.accept(raw)
-        else:
+        elif not self.is_ended:  # the connection is still closing, and the channel would be dead
             self._calls.announce(self._keep(raw))
 
     def _opened(self, raw: Any, opening: asyncio.Future[Channel]) -> None:

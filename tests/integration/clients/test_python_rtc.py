@@ -490,8 +490,19 @@ async def test_connect_notices_that_the_peer_has_lost_the_call(pair, quick_repea
         channel = await one.connect("two")
         other = await assert_works(channel, two)
         other.raw.transport.transport.transport._send = lambda data: asyncio.sleep(0)
-        two._calls._calls["one"][0].end()
-        await assert_works(await one.connect("two", timeout=20), two)
+        (call,) = two._calls._calls["one"]
+        close, may_close = call._connection.close, asyncio.Event()
+
+        async def close_late():  # so that the next channel still reaches the ended call
+            await may_close.wait()
+            await close()
+
+        call._connection.close = close_late
+        call.end()
+        try:
+            await assert_works(await one.connect("two", timeout=20), two)
+        finally:
+            may_close.set()
         assert await close_code(channel) == "unavailable"
 
 
