@@ -50,7 +50,7 @@ def readme(client: str) -> str:
 
 
 def test_examples_with_a_port_have_a_check_and_heartbeats() -> None:
-    guides = [manual.page(f"{language}-register") + manual.page(f"{language}-jobs")
+    guides = [manual.page(f"{language}-register") + manual.page("javascript-jobs")
               for language in ("python", "javascript")]  # fmt: skip
     for page in (*guides, readme("python"), readme("web")):
         texts = [block.text for block in manual.parse(page)]

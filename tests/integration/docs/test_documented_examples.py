@@ -192,6 +192,7 @@ def is_shown(shown: str, lines: List[str]) -> bool:
 def test_every_program_in_the_api_pages_has_a_name_that_is_run() -> None:
     assert [topic for topic in TOPICS if not examples(topic)] == []
     tested = {*examples(*TOPICS), *FRAMEWORKS, *LAUNCHES, *RETRIES, *HELLO_EXAMPLES}
+    tested.add("transfer-tensor")  # calls/test_transfers.py runs it
     for path, page in manual.pages().items():
         blocks = manual.parse(page)
         if path.stem in TOPICS or any(block.name in tested for block in blocks):
