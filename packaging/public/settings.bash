@@ -21,8 +21,7 @@ require_name() { # WHAT VALUE
 }
 
 settings_take() { # OPTION=VALUE...
-    local each option value new_can='' has_rooms='' new_origin=''
-    local site='[a-z-]+://[][a-zA-Z0-9.:-]+'
+    local each option value new_can='' new_origin='' site='[a-z-]+://[][a-zA-Z0-9.:-]+'
     for each; do
         option=${each%%=*} value=${each#*=}
         case $option in
@@ -43,8 +42,7 @@ settings_take() { # OPTION=VALUE...
                 "one of read, rooms, register[:ARCHETYPE[/ID]] and send[:ARCHETYPE[/ID]]"
             [[ ! $value =~ ^register:(turn|stun)(/|$) ]] ||
                 fail_usage "--can: $value would let anybody redirect your visitors' calls"
-            if [[ $value == rooms ]]; then has_rooms=yes; else new_can+=${new_can:+ }$value; fi
-            can=$new_can
+            new_can+=${new_can:+ }$value can=$new_can
             ;;
         acme)
             require_match --acme "$value" 'https://[a-zA-Z0-9.:/_-]+' "an ACME directory's URL"
@@ -57,8 +55,6 @@ settings_take() { # OPTION=VALUE...
         *) printf -v "${option//-/_}" yes ;;
         esac
     done
-    # settings_load also puts `rooms` last. Another order would look like a change of permissions.
-    [[ ! $has_rooms ]] || can=$new_can${new_can:+ }rooms
 }
 
 settings_require_complete() {
@@ -76,20 +72,14 @@ settings_load() { # FILE
     [[ -e $1 ]] || return 0
     while read -r key value; do
         [[ " can ${SETTINGS[*]} " != *" $key "* ]] || printf -v "$key" %s "$value"
-        [[ $key != also_can ]] || can+=${can:+${value:+ }}$value
     done <"$1"
     saved_can=$can
 }
 
 # Changed permissions are saved only once the node has accepted them, or renewals would fail.
-# Release 1.9.0 cannot create a token with `rooms`, so that goes into a line that it ignores.
 settings_save() {
-    local key all=${saved_can:-$can} can='' also_can='' permissions each
-    read -ra permissions <<<"$all"
-    for each in "${permissions[@]}"; do
-        if [[ $each == rooms ]]; then also_can=rooms; else can+=${can:+ }$each; fi
-    done
-    file_write "$CONFIG/settings" root "$(for key in can also_can "${SETTINGS[@]}"; do
+    local key can=${saved_can:-$can}
+    file_write "$CONFIG/settings" root "$(for key in can "${SETTINGS[@]}"; do
         echo "$key ${!key}"
     done)"
 }

@@ -31,20 +31,6 @@ def test_visitors_cannot_get_an_operators_permission(permission: str) -> None:
     assert validate(f"can={permission}", 1).startswith("--can: ")
 
 
-@pytest.mark.parametrize("given, older, loaded", [
-    ("", "read register send", "read register send rooms"),
-    ("rooms read send:*", "read send:*", "read send:* rooms"), ("rooms", "", "rooms"),
-    ("read", "read", "read"),
-])  # fmt: skip
-def test_rooms_is_saved_where_release_1_9_0_ignores_it(given: str, older: str, loaded: str) -> None:
-    script = """source "$0"; CONFIG=; file_write() { echo "$3"; }; settings_take "$@"; echo "$can"
-        saved=$(settings_save); grep '^can ' <<<"$saved"
-        settings_load <(echo "$saved"); echo "$can"; """
-    options = [f"can={permission}" for permission in given.split()]
-    output = run("bash", "-euc", script, ROOT / "packaging/public/settings.bash", *options)
-    assert output.splitlines() == [loaded, f"can {older}", loaded]
-
-
 @pytest.mark.parametrize("can, status", [("read", 0), ("rooms", 0), ("register:a send:a", 0),
                                          ("send", 1), ("register:send", 1)])  # fmt: skip
 def test_visitors_must_be_able_to_reach_somebody(can: str, status: int) -> None:
