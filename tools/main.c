@@ -93,7 +93,7 @@ static void print_help(bool wants_all)
          "\n"
          "Aurora lets browsers and programs find each other, and connect over WebRTC.\n"
          "\n"
-         "  sudo aurora public up example.net --agree-tos        # serve the internet\n"
+         "  sudo aurora public up example.net --agree-tos        # start a public site\n"
          "  aurora run --archetype web --port 8080 --check tcp -- ./server\n"
          "                                                       # register a service\n"
          "  aurora peers --archetype web                         # find it, from any node\n"
