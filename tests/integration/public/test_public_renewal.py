@@ -11,6 +11,8 @@ import pytest
 
 from releases import ROOT
 
+pytestmark = pytest.mark.extended("needs jq")
+
 # Only token.bash is loaded, and the commands that would change this machine are replaced.
 RENEW = """source "$0"; STATE=$1 can=read require_token= host=example.net
 aurora() { echo "$2" >>"$STATE/commands"; }; edge_set() { :; }; file_write() { :; }; token_renew"""
