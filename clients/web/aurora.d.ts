@@ -346,6 +346,12 @@ export interface ClientOptions {
    * took to connect. Reports contain no IDs or addresses. Default true. */
   reportCalls?: boolean;
   /**
+   * How long the WebSocket may be idle before a page tests it, from 2000 (the default) to 15000.
+   * The interval grows beyond 2 seconds only at a node with more than 250 pages. A higher limit
+   * saves the server work, but delays failovers, and raises the default TTL: 8000 gives 45 seconds.
+   */
+  maxKeepaliveMs?: number;
+  /**
    * The nodes that must show a registration, deregistration or health report before the call
    * resolves. Default: the node's `--write-wait`. The call also succeeds if some nodes do not
    * confirm; see `DiscoveryClient.confirmation`.

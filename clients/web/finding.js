@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* finding.js - finds, awaits and watches other peers */
+import { maxKeepaliveOf } from './crowd.js';
 import { AuroraError, faultOf, invalid } from './error.js';
 import { Emitter } from './events.js';
 import { hexOf } from './identity.js';
@@ -199,6 +200,7 @@ export class Finder extends Emitter {
     this.#nodes = new Nodes(options.endpoints ?? options.endpoint ?? fallback, {
       timeoutMs: msOf('timeoutMs', options.timeoutMs, TIMEOUT_MS), deadlineMs: this.deadlineMs,
       maxBytes: options.answerMaxBytes, apiKey: options.apiKey, signal: this.closing.signal,
+      maxKeepaliveMs: maxKeepaliveOf(options.maxKeepaliveMs),
     }, options.apiKeyFile);
     for (const name of ['endpoint', 'failover'])
       this.nodes.on(name, (event) => this.emit(name, event));

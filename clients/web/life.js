@@ -13,7 +13,7 @@
 import { AuroraError, invalid, isNodeFault } from './error.js';
 import { retryMs } from './nodes.js';
 import { isPageCached } from './page.js';
-import { HEARTBEAT_MS, KEPT_TTL_S, Peer } from './peer.js';
+import { HEARTBEAT_MS, Peer } from './peer.js';
 import { reasonOf, waitOf } from './query.js';
 import { clearTimer, msOf, pause, setDeadline, setIdleTimer, within } from './timers.js';
 
@@ -27,8 +27,9 @@ const RETRY_AFTER_MAX_MS = 10 * 60 * 1000;
 const PATIENCE_MS = 500;
 /* How long close() waits until the peer has been removed. */
 const LEAVING_MS = 2000;
-/* Limit on the delay between attempts, during the last KEPT_TTL_S of a lease. */
+/* Limit on the delay between attempts, during the last URGENT_PERIOD_MS of a lease. */
 const URGENT_MS = 1000;
+const URGENT_PERIOD_MS = 15000;
 /* Time between lookups of a peer that only its health check renews. */
 const LOOKUP_MS = 5000;
 const OLD_NODE = /^(0|1\.[01])\./;
@@ -469,7 +470,7 @@ export class Life extends Peer {
   #failed(error, failures) {
     const isNode = isNodeFault(error);
     const leftMs = this.#expiresAt - Date.now();
-    const mostMs = leftMs > 0 ? Math.max(URGENT_MS, leftMs - 1000 * KEPT_TTL_S) : Infinity;
+    const mostMs = leftMs > 0 ? Math.max(URGENT_MS, leftMs - URGENT_PERIOD_MS) : Infinity;
     const usualMs = isNode ? Math.min(this.nodes.retryMs(failures), mostMs) : retryMs(failures);
     const waitMs = Math.max(usualMs, Math.min(error.retryAfterMs ?? 0, RETRY_AFTER_MAX_MS));
     /* Report a node's failure only if all other nodes have also failed. */

@@ -6,15 +6,18 @@
  * connections. If a node or proxy does not support them, the client uses HTTP requests, and tries
  * again later. */
 import { TokenFile } from './access_token.js';
+import { Attempts } from './attempts.js';
+import { ATTEMPT_MS, QUIET_MS, spreadMs } from './crowd.js';
 import { faultOf, invalid, isNodeFault } from './error.js';
 import { Emitter } from './events.js';
 import { isNode } from './host.js';
 import { endpointOf, request } from './request.js';
-import { QUIET_MS, Socket } from './socket.js';
+import { Socket } from './socket.js';
 import { onAbort, pause, setIdleTimer, withinResponsive } from './timers.js';
 
 /** Maximum number of endpoints. Each one that is down costs a timeout whenever all are tried. */
 export const ENDPOINTS_MAX = 16;
+/* How long to wait for one node's WebSocket, before trying the next node as well. */
 const SOCKET_TIMEOUT_MS = 3000;
 /* Total timeout for opening a WebSocket to any node. Must be shorter than a lease, because no
  * heartbeats are sent meanwhile. */
@@ -59,6 +62,11 @@ export class Nodes extends Emitter {
   #sockets = new Set();
   /** @type {Promise<Socket|null> | null} the current attempt to open a WebSocket */
   #opening = null;
+  #attempts = new Attempts((endpoint, signal) => Socket.open(
+    endpoint, { ...this.options, signal, pageCount: this.#pageCount },
+    (name, event) => this.emit(name, event)));
+  #pageCount = 0; /* the crowd of the last WebSocket that failed, until another one is open */
+  #spreadMs = 0; /* the next attempt to open a WebSocket starts at a random time within this */
   #refusals = 0;
   #refusedUntil = 0;
   #hasTimedOut = false; /* the last attempt to open a WebSocket got no response from some node */
@@ -67,7 +75,7 @@ export class Nodes extends Emitter {
   /**
    * @param {string | string[]} given
    * @param {{timeoutMs: number, deadlineMs: number, maxBytes: number, apiKey: string|null,
-   *   signal: AbortSignal}} options
+   *   signal: AbortSignal, maxKeepaliveMs?: number}} options
    * @param {string} [tokenPath] Deno would ask the user before it reads the default
    */
   constructor(given, options, tokenPath) {
@@ -83,7 +91,7 @@ export class Nodes extends Emitter {
         socket.close(faultOf(socket.endpoint, 'unreachable', 'switching to another token'));
     });
     this.on('closed', ({ socket, error }) => {
-      this.#sockets.delete(socket);
+      if (this.#sockets.delete(socket) && error) this.#noteCrowd(socket, error);
       if (error) this.failed(socket.endpoint, error, error.code === 'timeout' ? QUIET_MS : 0);
     });
   }
@@ -130,13 +138,14 @@ export class Nodes extends Emitter {
 
   /* Yields each node once, in order. Probes all nodes with forgotten failures before it yields one,
    * since each that is still silent would cost a whole timeout. With two nodes, a probe could not
-   * change the choice. */
+   * change the choice. In a crowd, probes would add to the handshakes. */
   async *#candidates() {
     const tried = new Set();
     const next = () => this.order().find((url) => !tried.has(url)) ?? '';
     this.#forgetFailures(Date.now());
     for (;;) {
-      if (this.urls.length > 2 && this.#forgotten.has(next())) await this.#probe();
+      if (this.urls.length > 2 && this.#pageCount === 0 && this.#forgotten.has(next()))
+        await this.#probe();
       const url = next();
       if (!url) return;
       tried.add(url);
@@ -227,12 +236,12 @@ export class Nodes extends Emitter {
 
   /** True if it is time to try a WebSocket (again). */
   get mayOpen() {
-    return Date.now() >= this.#refusedUntil;
+    return this.mayOpenInMs === 0;
   }
 
   /** Milliseconds until `mayOpen` becomes true. */
   get mayOpenInMs() {
-    return Math.max(0, this.#refusedUntil - Date.now());
+    return this.#attempts.hasSocket ? 0 : Math.max(0, this.#refusedUntil - Date.now());
   }
 
   /** The WebSocket that all groups share, or undefined if there is none. */
@@ -259,37 +268,60 @@ export class Nodes extends Emitter {
     return socket;
   }
 
-  /* Opens a WebSocket to the first node that accepts one. Marks all nodes before it as failed. But
-   * if every node refuses quickly, marks none: a proxy may be blocking WebSockets, and plain HTTP
-   * may still work. */
+  /* The pages of a crowded node spread their reconnections, as far as the failure has not done so.
+   * A node that stops closes their WebSockets gradually, and they notice silence at different times
+   * within their keepalive interval. */
+  #noteCrowd({ pageCount, keepaliveMs }, error) {
+    this.#pageCount = pageCount;
+    this.#spreadMs = error.isUnheard ? 0
+      : spreadMs(pageCount) - (error.code === 'timeout' ? keepaliveMs : 0);
+  }
+
+  /* Opens a WebSocket, or returns null. A page from a crowd keeps trying while a handshake is
+   * pending: its WebSockets are not blocked, and falling back to HTTP would add more handshakes. */
   async #opened() {
+    const { signal } = this.options;
     if (this.tokenFile) await this.tokenFile.read();
-    const { apiKey, signal } = this.options;
-    const timeoutMs = Math.min(SOCKET_TIMEOUT_MS, this.options.timeoutMs);
-    const until = Date.now() + OPENING_MS;
-    const passed = [];
-    let socket = null;
     this.#hasTimedOut = false;
-    for await (const endpoint of this.mayOpen ? this.#candidates() : []) {
-      if (signal.aborted || (passed.length > 0 && Date.now() >= until)) break;
-      const began = Date.now();
-      socket = await Socket.open(endpoint, { apiKey, timeoutMs },
-                                 (name, event) => this.emit(name, event));
-      if (socket) break;
-      passed.push(endpoint);
-      this.#hasTimedOut ||= Date.now() - began > timeoutMs / 2;
-    }
-    if (socket || Date.now() >= until)
-      for (const url of passed)
-        this.failed(url, faultOf(url, 'unreachable', 'cannot open a WebSocket'));
+    if (!this.mayOpen) return null;
+    if (this.#spreadMs > 0 && !this.#attempts.hasSocket)
+      await pause(Math.random() * this.#spreadMs, signal);
+    const until = Date.now() + ATTEMPT_MS;
+    let socket;
+    do socket = await this.#tryNodes();
+    while (!socket && this.#pageCount > 0 && this.#attempts.isPending && Date.now() < until
+           && !signal.aborted);
+    if (socket) this.#pageCount = 0;
+    this.#spreadMs = spreadMs(this.#pageCount);
     if (!socket) return null;
-    socket.apiKey = apiKey;
-    this.#refusals = 0;
+    this.#refusals = this.#refusedUntil = 0;
     this.#hasRetried = false;
     this.answered(socket.endpoint);
     if (signal.aborted) socket.close();
     if (!socket.isOpen) return null;
     this.#sockets.add(socket);
+    return socket;
+  }
+
+  /* Returns the first WebSocket that opens. Marks the nodes that refused or were slow as failed. But
+   * if every node refuses quickly, marks none: a proxy may be blocking WebSockets, and plain HTTP
+   * may still work. */
+  async #tryNodes() {
+    const timeoutMs = Math.min(SOCKET_TIMEOUT_MS, this.options.timeoutMs);
+    const until = Date.now() + OPENING_MS;
+    const passed = [];
+    for await (const endpoint of this.#candidates()) {
+      if (this.options.signal.aborted || (passed.length > 0 && Date.now() >= until)) break;
+      const began = Date.now();
+      await this.#attempts.try(endpoint, timeoutMs);
+      if (this.#attempts.hasSocket) break;
+      passed.push(endpoint);
+      this.#hasTimedOut ||= Date.now() - began > timeoutMs / 2;
+    }
+    const socket = this.#attempts.take();
+    if (socket || Date.now() >= until)
+      for (const url of passed.filter((one) => one !== socket?.endpoint))
+        this.failed(url, faultOf(url, 'unreachable', 'cannot open a WebSocket'));
     return socket;
   }
 
@@ -319,8 +351,9 @@ export class Nodes extends Emitter {
     return this.#hasTimedOut && !this.#hasRetried;
   }
 
-  /** Records that the second attempt begins. */
+  /** Records that the second attempt begins. HTTP has overtaken the first, which must be stuck. */
   retried() {
+    this.#attempts.cancel();
     this.#hasRetried = true;
   }
 
@@ -348,6 +381,7 @@ export class Nodes extends Emitter {
   }
 
   close() {
+    this.#attempts.close();
     for (const socket of [...this.#sockets]) socket.close();
   }
 }

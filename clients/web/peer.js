@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* peer.js - a peer's description, and the token that protects its lease */
 import { check, encode } from './core.js';
+import { ttlSecondsFor } from './crowd.js';
 import { AuroraError } from './error.js';
 import { Finder } from './finding.js';
 import { isNode, tokenOf, webCrypto } from './host.js';
@@ -9,10 +10,6 @@ import { checkFields, metadataText, registrationBody, warnOfNames } from './quer
 import { isPage, msOf } from './timers.js';
 
 export const HEARTBEAT_MS = 30000;
-/* TTL of a peer that is registered over a WebSocket. The node normally removes the peer when the
- * connection closes. If the node itself fails, a short TTL ensures that the peer still disappears
- * soon. */
-export const KEPT_TTL_S = 15;
 /* TTL of peers that are not registered over a WebSocket, in heartbeat intervals. TTL_MIN_S is
  * higher in pages, because browsers throttle the timers of hidden tabs. */
 const BEATS_PER_LEASE = 4;
@@ -24,7 +21,7 @@ const NO_ADDRESS = 'unreachable.invalid';
 const OPTIONS = ['endpoints', 'endpoint', 'peerId', 'archetypes', 'address', 'port', 'metadata',
                  'check', 'identity', 'heartbeatMs', 'ttlSeconds', 'timeoutMs', 'deadlineMs',
                  'answerMaxBytes', 'apiKey', 'apiKeyFile', 'protect', 'leaseToken', 'tokenStorage',
-                 'leaveWithPage', 'wait', 'weight', 'permanent', 'reportCalls'];
+                 'leaveWithPage', 'wait', 'weight', 'permanent', 'reportCalls', 'maxKeepaliveMs'];
 
 /** The part of a client that manages its peer's description. */
 export class Peer extends Finder {
@@ -106,7 +103,9 @@ export class Peer extends Finder {
 
   get ttlSeconds() {
     if (this.#ttlSeconds !== undefined) return this.#ttlSeconds;
-    if (this.isHeartbeating && this.leaves) return KEPT_TTL_S;
+    /* The node normally removes the peer when the connection closes. If the node itself fails, a
+     * short TTL ensures that the peer still disappears soon. */
+    if (this.isHeartbeating && this.leaves) return ttlSecondsFor(this.nodes.options.maxKeepaliveMs);
     const seconds = Math.ceil((BEATS_PER_LEASE * this.heartbeatMs) / 1000);
     return Math.min(Math.max(seconds, TTL_MIN_S), TTL_MAX_S);
   }

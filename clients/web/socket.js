@@ -3,13 +3,14 @@
  *
  * docs/reference/websocket.md describes the messages. Any protocol error closes the
  * socket, and rejects all pending requests. */
+import { ATTEMPT_MS, QUIET_MS, keepaliveMs, responseMs } from './crowd.js';
 import { AuroraError, faultOf, invalid } from './error.js';
 import { Queue } from './events.js';
 import { isNode } from './host.js';
-import { isPageCached, untilPageIsShown, whenPageIsCached } from './page.js';
+import { whenPageIsCached } from './page.js';
 import { hasLoneSurrogate } from './query.js';
 import { objectOf, refusalOf } from './request.js';
-import { pause, setDeadline, within } from './timers.js';
+import { onAbort, pause, setDeadline, within } from './timers.js';
 import { NodeWebSocket } from './websocket.js';
 
 /* Maps response types to request types, to find the request that a response belongs to. */
@@ -32,9 +33,10 @@ const JOBS_MAX = 200;
 const MESSAGE_MAX_BYTES = (1 << 20) + (16 << 10);
 /* Job data may be 1 MiB of binary data, which base64 makes a third longer. */
 const JOB_MAX_BYTES = Math.floor((4 << 20) / 3) + (16 << 10);
-/* After this long without data from the node, the client sends a heartbeat. The node has the same
- * time to respond, plus a moment in case this program was too busy to read the response. */
-export const QUIET_MS = 2000;
+/* Responses that contain `pages` if the node has a crowd, as do errors of a heartbeat. */
+const COUNTS_PAGES = new Set(['registered', 'renewed', 'joined']);
+/* The last part of a heartbeat's timeout has its own timer, in case this program was too busy to
+ * read the response. */
 const MOMENT_MS = 100;
 /* Slowest network speed to tolerate. A heartbeat has to wait for earlier data to be sent, so its
  * timeout grows with the amount of that data. */
@@ -103,6 +105,11 @@ export class Socket {
   acceptsCallReports = false;
   /** The access token with which the socket was opened. @type {string | null | undefined} */
   apiKey;
+  /** The node's latest count of pages (crowd.js). Until it sends one, that of the previous node. */
+  pageCount = 0;
+  #maxKeepaliveMs;
+  #roundTripMs; /* of the last heartbeat, or at first of the handshake */
+  #heartbeatAt = 0; /* when a heartbeat was sent, until something arrives */
   #web;
   #tell;
   #questions = []; /* requests sent, but not answered */
@@ -116,7 +123,11 @@ export class Socket {
   #forgetPage = whenPageIsCached(() => this.#leaveWithPage());
 
   /** Use Socket.open() instead. @internal */
-  constructor(web, endpoint, tell) {
+  constructor(web, endpoint, tell, { apiKey, pageCount, maxKeepaliveMs, beganAt }) {
+    this.apiKey = apiKey;
+    this.pageCount = pageCount;
+    this.#maxKeepaliveMs = maxKeepaliveMs ?? QUIET_MS;
+    this.#roundTripMs = performance.now() - beganAt;
     this.#web = web;
     this.#tell = tell;
     this.endpoint = endpoint;
@@ -133,32 +144,27 @@ export class Socket {
 
   /**
    * @param {string} endpoint
-   * @param {{timeoutMs: number, apiKey?: string}} options the key is sent in the URL, since
-   *   browsers cannot set headers for a WebSocket
+   * @param {{signal: AbortSignal, apiKey: string|null, pageCount: number,
+   *   maxKeepaliveMs?: number}} options the key is sent in the URL, since browsers cannot set
+   *   headers for a WebSocket
    * @param {(name: string, event: any) => void} tell
-   * @returns {Promise<Socket|null>} null if it could not be opened; browsers do not say why. A
-   *   page in the back/forward cache gets the result after it has been restored.
+   * @returns {Promise<Socket|null>} null if it could not be opened; browsers do not say why
    */
-  static async open(endpoint, { apiKey, timeoutMs }, tell) {
-    if (isPageCached()) await untilPageIsShown();
+  static async open(endpoint, options, tell) {
+    const { apiKey, signal } = options, beganAt = performance.now();
     const query = apiKey ? `?access_token=${encodeURIComponent(apiKey)}` : '';
     const Web = globalThis.WebSocket ?? (isNode ? NodeWebSocket : null);
     /** @type {any} */
     let web = null;
-    let forgetPage = () => {}, wasCached = false;
-    const socket = await within(timeoutMs, new Promise((resolve) => {
+    let forgetSignal = () => {};
+    const socket = await within(ATTEMPT_MS, new Promise((resolve) => {
       web = new Web(`${endpoint.replace(/^http/, 'ws')}/v1/connect${query}`);
-      web.onopen = () => resolve(new Socket(web, endpoint, tell));
+      web.onopen = () => resolve(new Socket(web, endpoint, tell, { ...options, beganAt }));
       /* Listen for both events, because Node.js fires only one of them if connecting fails. */
       web.onerror = web.onclose = () => resolve(null);
-      forgetPage = whenPageIsCached(() => {
-        wasCached = true;
-        web.close();
-        resolve(null);
-      });
+      forgetSignal = onAbort(signal, () => resolve(null));
     }), setDeadline);
-    forgetPage();
-    if (wasCached) return Socket.open(endpoint, { apiKey, timeoutMs }, tell);
+    forgetSignal();
     if (!socket) web?.close();
     return socket ?? null;
   }
@@ -268,6 +274,8 @@ export class Socket {
   #heard(text) {
     this.#heardAt = performance.now();
     this.#bytes = 0;
+    if (this.#heartbeatAt) this.#roundTripMs = this.#heardAt - this.#heartbeatAt;
+    this.#heartbeatAt = 0;
     try {
       const said = objectOf(() => text, 'received a malformed message', this.endpoint);
       /* Handle `answer` and job messages here: #understood() copies the message, which would be the
@@ -283,6 +291,8 @@ export class Socket {
   /** @param {Record<string, any>} words */
   #understood({ type, ...said }) {
     if (typeof type !== 'string') throw faultOf(this.endpoint, 'nonsense', 'a message has no type');
+    if (COUNTS_PAGES.has(type) || said.of === 'heartbeat')
+      this.pageCount = said.pages > 0 ? Number(said.pages) : 0;
     if (type === 'error' && said.of === 'call') return; /* nothing depends on a report */
     if (type === 'error') this.#refused(said);
     else if (type in ANSWERS) this.#answered(type, said);
@@ -342,9 +352,14 @@ export class Socket {
 
   /* --- Detecting a dead connection ----------------------------------------------------------- */
 
+  /** How long the node may be silent before it gets a heartbeat. */
+  get keepaliveMs() {
+    return keepaliveMs(this.pageCount, this.#maxKeepaliveMs);
+  }
+
   /** Milliseconds until the next heartbeat, unless data arrives first. */
   get quietMs() {
-    return Math.max(0, this.#heardAt + QUIET_MS - performance.now());
+    return Math.max(0, this.#heardAt + this.keepaliveMs - performance.now());
   }
 
   /* Sends a heartbeat if the node has been silent, and closes the socket if there is no response.
@@ -355,8 +370,10 @@ export class Socket {
       const isOnline = await pause(this.quietMs, signal);
       if (!this.isOpen || (!isOnline && this.quietMs > 0)) continue;
       const heardAt = this.#heardAt;
+      const timeoutMs = responseMs(this.pageCount, this.#roundTripMs);
+      this.#heartbeatAt = performance.now();
       this.#web.send('{"type":"heartbeat"}');
-      const isOther = await pause(QUIET_MS - MOMENT_MS, signal)
+      const isOther = await pause(timeoutMs - MOMENT_MS, signal)
         || await pause(MOMENT_MS + this.#bytes / BYTES_PER_MS, signal);
       if (!isOther && this.#heardAt === heardAt)
         this.close(faultOf(this.endpoint, 'timeout', 'the node stopped responding'));

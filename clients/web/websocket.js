@@ -25,6 +25,7 @@ export class NodeWebSocket {
   #socket;
   #proof = ''; /* the expected value of the Sec-WebSocket-Accept header */
   #isOpen = false;
+  #isCancelled = false; /* closed before the handshake had finished */
   /** @type {Buffer | null} */
   #read = null; /* the received part of an incomplete frame */
   #parts = []; /* fragments of an incomplete message */
@@ -52,8 +53,10 @@ export class NodeWebSocket {
       return true;
     };
     const at = port || (isSecure ? '443' : '80');
+    const lookup = await lookupAt(at);
+    if (this.#isCancelled) return;
     this.#socket = connect({
-      host: address, port: at, noDelay: true, lookup: await lookupAt(at),
+      host: address, port: at, noDelay: true, lookup,
       servername: net.isIP(address) ? '' : address,
       onread: { buffer: Buffer.alloc(READ_BYTES), callback },
     });
@@ -170,6 +173,7 @@ export class NodeWebSocket {
 
   close(code = 1000) {
     if (!this.#isOpen) {
+      this.#isCancelled = true;
       this.#socket?.destroy();
       return;
     }

@@ -89,6 +89,7 @@ static struct span answer_text(struct connect *connect, const struct connect_req
 {
     const struct http_exchange *answer = asked->ask.exchange;
     unsigned status = answer->status;
+    size_t page_count = connects_page_count(connect->conn.api);
     struct json_writer json;
 
     api_json_begin(connect->conn.api, &json);
@@ -105,6 +106,9 @@ static struct span answer_text(struct connect *connect, const struct connect_req
     }
     if (asked->id[0] != '\0')
         writer_put_string(&json, "id", asked->id);
+    if (connect->is_page && asked->type != NULL && (asked->type->flags & CONNECT_COUNTS_PAGES) &&
+        page_count > CONNECT_CROWD_PAGES)
+        writer_put_number(&json, "pages", page_count);
     struct span text = connect_put_members(
         connect->conn.api, &json,
         answer->body == NULL ? nothing : span_of(answer->body->data, answer->body->len));
@@ -443,11 +447,22 @@ static const struct websocket_functions functions = {
     .message_max_bytes = HTTP_PAYLOAD_MAX_BYTES,
 };
 
+static bool is_connect(const struct http_stream *stream)
+{
+    return stream->functions->input != NULL &&
+           ((const struct websocket *)(const void *)stream)->functions == &functions;
+}
+
+bool connect_is_page(const struct http_stream *stream)
+{
+    return is_connect(stream) && ((const struct connect *)(const void *)stream)->is_page;
+}
+
 bool connect_hand_over(struct http_stream *stream)
 {
     struct connect *connect = (struct connect *)(void *)stream;
 
-    if (stream->functions->input == NULL || connect->conn.websocket.functions != &functions)
+    if (!is_connect(stream))
         return false;
     if (!connect->is_sent_on) {
         connect->is_sent_on = true;

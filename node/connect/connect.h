@@ -46,6 +46,8 @@ void connects_init(struct api *);
 void connects_free(struct api *);
 /* Returns the number of WebSockets that web pages have open, whether or not they have a peer. */
 size_t connects_page_count(const struct api *);
+/* More pages than this are a crowd, whose heartbeats and reconnections must be spread out. */
+#define CONNECT_CROWD_PAGES 250
 
 /* "Service Restart" in IANA's registry of WebSocket close codes. */
 #define CLOSE_RESTART 1012
@@ -71,7 +73,8 @@ enum {
     CONNECT_TO_THE_END = 16,   /* handled even when the client must go to another node */
     CONNECT_FOR_VISITORS = 32, /* open to public tokens, which all other types refuse */
     CONNECT_PER_CALL = 64,     /* counts towards a visitor's rate of messages, not of requests */
-    CONNECT_ANNOUNCES = 128    /* the response says that this node accepts call reports */
+    CONNECT_ANNOUNCES = 128,   /* the response says that this node accepts call reports */
+    CONNECT_COUNTS_PAGES = 256 /* the response tells a page the size of the node's crowd */
 };
 
 enum connect_change {
@@ -197,6 +200,8 @@ struct connect {
 /* Sends the client to another node, unless it has unfinished jobs. In that case, call this again
  * until they are done. Returns false if this stream is not a connection of GET /v1/connect. */
 bool connect_hand_over(struct http_stream *);
+/* Returns true if this stream is a web page's connection of GET /v1/connect. */
+bool connect_is_page(const struct http_stream *);
 
 /* Assigns a newly registered peer to this connection. If other connections have the same peer, its
  * messages now go to this one. */

@@ -365,9 +365,9 @@ static void ask_unwatch(struct connect *connect, struct http_exchange *exchange,
 
 static const struct connect_type types[] = {
     {"register", ask_register, "registered", answered_register,
-     CONNECT_FOR_VISITORS | CONNECT_ANNOUNCES},
+     CONNECT_FOR_VISITORS | CONNECT_ANNOUNCES | CONNECT_COUNTS_PAGES},
     {"heartbeat", ask_heartbeat, "renewed", answered_heartbeat,
-     CONNECT_TO_THE_END | CONNECT_FOR_VISITORS},
+     CONNECT_TO_THE_END | CONNECT_FOR_VISITORS | CONNECT_COUNTS_PAGES},
     {"watch", ask_watch, NULL, NULL, CONNECT_FOR_VISITORS},
     {"unwatch", ask_unwatch, "unwatched", NULL, CONNECT_FOR_VISITORS},
     {"goodbye", ask_goodbye, "ended", answered_goodbye, CONNECT_FOR_VISITORS},
@@ -377,7 +377,7 @@ static const struct connect_type types[] = {
 };
 
 const struct connect_type connect_renewal = {"renewal", ask_renewal, "renewed", answered_renewal,
-                                             0};
+                                             CONNECT_COUNTS_PAGES};
 const struct connect_type connect_loss = {"renewal", ask_loss, NULL, NULL, 0};
 /* Placeholder type for a message that gets no answer, because the client must repeat it on the next
  * node. */

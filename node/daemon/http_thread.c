@@ -12,6 +12,7 @@
 #include "node/connect/connect.h"
 #include "node/daemon/app/app.h"
 #include "node/daemon/app/node_report.h"
+#include "node/daemon/config/limits.h"
 #include "node/http/http_server.h"
 #include "node/http/http_socket.h"
 #include "node/observability/metrics.h"
@@ -32,6 +33,10 @@
  * lingers until its client has read the last messages, and the number of lingering sockets is
  * limited. */
 #define HAND_OVER_AT_ONCE (HTTP_LINGERING_MAX / 2)
+/* Each page that is sent away needs a TLS handshake at another host. So beyond CONNECT_CROWD_PAGES,
+ * pages go at this pace, or faster if they would not all be gone within PAGES_LEAVE_MS. */
+#define PAGE_LEAVES_EVERY_MS 2
+#define PAGES_LEAVE_MS       (HAND_OVER_MS * 3 / 4)
 /* How often to retry commands that did not fit into the gossip core's queue. Usually, a reply
  * triggers the retry earlier. */
 #define COMMANDS_LOOK_MS 1
@@ -49,6 +54,8 @@ struct http_thread {
     atomic_bool must_hand_over, must_end_jobs, must_stop;
     _Atomic uint64_t grace_ms;
     uint64_t stop_by_ms; /* deadline for the thread to end, or 0 if it is not stopping */
+    /* When the thread began to send its clients away, its pages then, and how many it has sent. */
+    uint64_t hand_over_ms, hand_over_pages, sent_pages;
     struct api api;
     struct http_server server;
 };
@@ -157,9 +164,20 @@ static bool is_owed_letters(const struct http_stream *stream)
            ((const struct client_conn *)(const void *)stream)->outbox.bytes > 0;
 }
 
+/* Returns how many pages may have been sent away by now. */
+static uint64_t pages_due(const struct http_thread *http)
+{
+    uint64_t elapsed_ms = http->api.http.now_ms - http->hand_over_ms;
+    uint64_t by_pace = elapsed_ms / PAGE_LEAVES_EVERY_MS;
+    uint64_t by_deadline = http->hand_over_pages * elapsed_ms / PAGES_LEAVE_MS;
+
+    return CONNECT_CROWD_PAGES + (by_pace > by_deadline ? by_pace : by_deadline);
+}
+
 static void connections_hand_over(struct http_thread *http)
 {
     struct http_socket *socket;
+    uint64_t due = pages_due(http);
     size_t ending = http->server.lingering_count;
 
     LIST_FOREACH(socket, &http->server.sockets, all)
@@ -169,8 +187,12 @@ static void connections_hand_over(struct http_thread *http)
             break;
         if (!has_stream(socket) || socket->conn.was_refused || is_owed_letters(socket->conn.stream))
             continue;
+        bool is_page = connect_is_page(socket->conn.stream);
+        if (is_page && http->sent_pages >= due)
+            continue;
         end_stream(socket);
         ending += socket->conn.was_refused;
+        http->sent_pages += is_page && socket->conn.was_refused;
     }
     loop_timer_start(&http->stop_timer, STOP_LOOK_MS);
 }
@@ -247,6 +269,10 @@ static void http_thread_on_stop(void *context)
         http_server_close_listeners(&http->server);
         look_at_end(http);
     } else {
+        if (http->hand_over_ms == 0) {
+            http->hand_over_ms = http->api.http.now_ms;
+            http->hand_over_pages = connects_page_count(&http->api);
+        }
         connections_hand_over(http);
     }
 }

@@ -260,7 +260,7 @@ static void connect_ask_publish(struct connect *connect, struct http_exchange *e
 
 static const struct connect_type types[] = {
     {"join", connect_ask_join, "joined", connect_answered_join,
-     CONNECT_FOR_VISITORS | CONNECT_ANNOUNCES},
+     CONNECT_FOR_VISITORS | CONNECT_ANNOUNCES | CONNECT_COUNTS_PAGES},
     {"leave", connect_ask_leave, "left", NULL, CONNECT_FOR_VISITORS},
     {"publish", connect_ask_publish, "published", NULL, CONNECT_LARGE | CONNECT_FOR_VISITORS},
     {0},

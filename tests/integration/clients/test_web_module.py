@@ -103,7 +103,7 @@ def node_tests(name, cluster=None, nodes=0, options=""):
 # --- Tests of the JavaScript module ---
 
 
-@pytest.mark.parametrize("name", ["vectors", "errors", "nodes", "stream"])
+@pytest.mark.parametrize("name", ["vectors", "errors", "nodes", "stream", "crowd"])
 def test_without_nodes(name):
     node_tests(name)
 

@@ -1,0 +1,69 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A node with more than 250 pages tells them their number, and sends them away gradually."""
+
+import asyncio
+import json
+import time
+
+import pytest
+import websockets
+
+CROWD = 250
+PACE_S = 0.002
+
+
+@pytest.fixture
+def node(cluster):
+    options = ["--http-connections-per-address=2000", "--cors-origin=*"]
+    return cluster.add("n0", options).wait_converged()
+
+
+async def connect(node, origin="https://example.net"):
+    return await websockets.connect(f"ws://{node.http}/v1/connect", origin=origin, compression=None)
+
+
+async def request(connection, kind, **fields):
+    await connection.send(json.dumps({"type": kind, **fields}))
+    return json.loads(await connection.recv())
+
+
+async def page_counts(connection, peer_id):
+    """Returns `pages` of each response that a client can learn it from."""
+    responses = [
+        await request(connection, "heartbeat"),
+        await request(connection, "join", group="room"),
+        await request(connection, "register", peer_id=peer_id, port=0, archetypes=["browser"]),
+        await request(connection, "heartbeat"),
+    ]
+    assert [one["type"] for one in responses] == ["error", "joined", "registered", "renewed"]
+    return {one.get("pages") for one in responses}
+
+
+async def test_only_the_pages_of_a_crowd_learn_its_size(node):
+    pages = [await connect(node) for _ in range(CROWD)]
+    program = await connect(node, origin=None)
+    assert await page_counts(pages[0], "first") == {None}
+    pages.append(await connect(node))
+    assert await page_counts(pages[-1], "last") == {CROWD + 1}
+    assert await page_counts(program, "program") == {None}
+    await request(pages[1], "register", peer_id="brief", port=0, archetypes=["a"], ttl_seconds=3)
+    renewal = json.loads(await pages[1].recv())
+    assert (renewal["type"], renewal["pages"]) == ("renewed", CROWD + 1)
+    await asyncio.gather(*(one.close() for one in [*pages, program]))
+
+
+async def test_a_stopping_node_paces_its_pages_but_not_its_programs(node):
+    program = await connect(node, origin=None)
+    pages = [await connect(node) for _ in range(3 * CROWD)]
+
+    async def closed_after(connection):
+        await connection.wait_closed()
+        assert connection.close_code == 1012
+        return time.monotonic() - began
+
+    began = time.monotonic()
+    node.process.terminate()
+    program_s, *pages_s = await asyncio.gather(*map(closed_after, [program, *pages]))
+    assert max(pages_s) >= 0.95 * PACE_S * (len(pages) - CROWD)
+    assert sum(page_s < program_s for page_s in pages_s) < len(pages) - 20
+    assert node.process.wait(30) == 0
