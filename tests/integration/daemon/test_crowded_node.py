@@ -46,7 +46,8 @@ async def test_only_the_pages_of_a_crowd_learn_its_size(node):
     pages.append(await connect(node))
     assert await page_counts(pages[-1], "last") == {CROWD + 1}
     assert await page_counts(program, "program") == {None}
-    await request(pages[1], "register", peer_id="brief", port=0, archetypes=["a"], ttl_seconds=3)
+    brief = {"peer_id": "brief", "port": 0, "ttl_seconds": 10, "ends_with_connection": True}
+    assert (await request(pages[1], "register", **brief))["type"] == "registered"
     renewal = json.loads(await pages[1].recv())
     assert (renewal["type"], renewal["pages"]) == ("renewed", CROWD + 1)
     await asyncio.gather(*(one.close() for one in [*pages, program]))
