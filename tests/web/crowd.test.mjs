@@ -48,6 +48,7 @@ class Host {
   responseMs = 0;
   isDead = false;
   isRefusing = false;
+  hasPeers = true;
   /** What the node tells its pages, if they are a crowd. */
   pageCount = undefined;
   handshakeTimes = [];
@@ -88,7 +89,9 @@ class FakeWebSocket {
   send(text) {
     const { host } = this, isHeartbeat = JSON.parse(text).type === 'heartbeat';
     host.heartbeatCount += isHeartbeat;
-    const response = { type: isHeartbeat ? 'renewed' : 'registered', pages: host.pageCount };
+    const refusal = { type: 'error', of: 'heartbeat', status: 404, error: 'no peer' };
+    const heartbeat = host.hasPeers ? { type: 'renewed' } : refusal;
+    const response = { ...isHeartbeat ? heartbeat : { type: 'registered' }, pages: host.pageCount };
     if (!host.isDead)
       schedule(() => this.onmessage?.({ data: JSON.stringify(response) }), host.responseMs);
   }
@@ -187,14 +190,15 @@ for (const [maxKeepaliveMs, pageCount, intervalMs] of [
     assert.equal(host.heartbeatCount, 10);
   });
 
-simulated('the interval shrinks again when the crowd has left', async (open) => {
-  const host = new Host({ pageCount: 5000 });
-  await open(1, [host], { maxKeepaliveMs: 8000 });
-  await advance(1000);
-  host.pageCount = undefined;
-  await advance(16000);
-  assert.equal(host.heartbeatCount, 5);
-});
+for (const hasPeers of [true, false])
+  simulated(`the interval shrinks when the crowd has left (peer: ${hasPeers})`, async (open) => {
+    const host = new Host({ pageCount: 5000, hasPeers });
+    await open(1, [host], { maxKeepaliveMs: 8000 });
+    await advance(1000);
+    host.pageCount = undefined;
+    await advance(16000);
+    assert.equal(host.heartbeatCount, 5);
+  });
 
 test('the TTL follows the limit, so that the node need not ping', async () => {
   for (const [maxKeepaliveMs, ttlSeconds] of [[undefined, 15], [8000, 45], [15000, 80]]) {
@@ -250,7 +254,7 @@ simulated('a page that a stopping node sends away does not wait', async (open) =
 });
 
 simulated('a crowd spreads its retries while its only node restarts', async (open) => {
-  const host = new Host({ pageCount: 4000 });
+  const host = new Host({ pageCount: 10000 });
   const pages = await open(100, [host]);
   await advance(100);
   host.isRefusing = true;
@@ -279,6 +283,16 @@ simulated('an overloaded host does each handshake once, and gets no other load',
   assert(await untilAllAt(pages, second) <= 15200);
   assert.equal(second.handshakeTimes.length, 300);
   assert(pages.every(({ fallbackCount }) => fallbackCount === 0));
+});
+
+simulated('a slow handshake buys time for the first response', async (open) => {
+  const first = new Host({ pageCount: 300 });
+  const second = new Host({ pageCount: 300, handshakeMs: 2900, responseMs: 7000 });
+  const pages = await open(1, [first, second]);
+  await advance(100);
+  first.closeAll(1012);
+  await advance(11000);
+  assert(pages[0].isAt(second));
 });
 
 simulated('a crowd does not probe hosts that failed earlier', async (open) => {
@@ -322,7 +336,21 @@ simulated('a newcomer falls back to HTTP on time, and takes the late WebSocket',
   assert(await advance(9000, () => nodes.mayOpen) <= 1100);
   assert.equal((await nodes.socketFor('peer')).endpoint, host.url);
   assert.equal(host.handshakeTimes.length, 1);
+  assert(nodes.mayOpen);
+  await advance(30000);
+  assert.equal(host.sockets.size, 1);
   nodes.close();
+});
+
+simulated('a page that has left a crowd behind is a newcomer again', async (open) => {
+  const [first, second] = [new Host({ pageCount: 4000 }), new Host()];
+  const [page] = await open(1, [first, second]);
+  await advance(100);
+  first.closeAll(1012);
+  await advance(100);
+  first.isDead = second.isDead = true;
+  page.socket.close();
+  assert(await advance(30000, () => page.fallbackCount > 0) <= 6100);
 });
 
 for (const isClosed of [false, true])
