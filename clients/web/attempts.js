@@ -44,8 +44,8 @@ export class Attempts {
     return socket;
   }
 
-  /** Tries the endpoint, and waits until that fails, any attempt succeeds, or the time is up. A page
-   * that enters the back/forward cache starts again when it is restored.
+  /** Tries the endpoint, and waits until that fails, any attempt succeeds, or the time is up. A
+   * page that enters the back/forward cache starts again when it is restored.
    * @param {string} endpoint @param {number} ms */
   async try(endpoint, ms) {
     for (let wasCached = true; wasCached;) {

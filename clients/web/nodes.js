@@ -303,9 +303,9 @@ export class Nodes extends Emitter {
     return socket;
   }
 
-  /* Returns the first WebSocket that opens. Marks the nodes that refused or were slow as failed. But
-   * if every node refuses quickly, marks none: a proxy may be blocking WebSockets, and plain HTTP
-   * may still work. */
+  /* Returns the first WebSocket that opens. Marks the nodes that refused or were slow as failed.
+   * But if every node refuses quickly, marks none: a proxy may be blocking WebSockets, and plain
+   * HTTP may still work. */
   async #tryNodes() {
     const timeoutMs = Math.min(SOCKET_TIMEOUT_MS, this.options.timeoutMs);
     const until = Date.now() + OPENING_MS;

@@ -354,7 +354,7 @@ simulated('a page that has left a crowd behind is a newcomer again', async (open
 });
 
 for (const isClosed of [false, true])
-  simulated(`nothing stays open for a client that ${isClosed ? 'closes' : 'gives up'}`, async () => {
+  simulated(`nothing stays open if a client ${isClosed ? 'closes' : 'gives up'}`, async () => {
     const host = new Host({ handshakeMs: 4000 });
     const signal = new AbortController().signal;
     const nodes = new Nodes([host.url], { timeoutMs: 5000, apiKey: 'key', signal });
