@@ -235,7 +235,7 @@ compatibility: all releases # needs root
 release-check: # needs root; STEPS="NAME..."
 	$(Q).ci/release $(STEPS)
 build-tests: $(UNIT) $(SCENARIO)
-build-integration: all static releases $(BUILD)/tests/bench/asker
+build-integration: all static releases $(BUILD)/tests/bench/asker $(BUILD)/bench-pages
 # A test would build a missing release itself, but the compiler would then delay the other tests.
 releases: packages
 	$(Q)$(IN_BUILD) tests/releases/build
@@ -327,10 +327,11 @@ $(BENCH_LOADS): %: %.o $(BUILD)/tests/bench/net.o
 $(BENCH_CORES): %: %.o $(call archives,$(USES_node))
 $(BUILD)/tests/bench/large_texts: $(BUILD)/tests/bench/busy_stage.o $(call objects,$(LENT_fuzz))
 $(BUILD)/tests/bench/messages $(BUILD)/tests/bench/bare_server: private MORE = $(WSLAY)
-$(BENCH_LOADS) $(BENCH_CORES):
+$(BUILD)/bench-pages: $(call objects,$(wildcard tests/bench/pages/*.c))
+$(BENCH_LOADS) $(BENCH_CORES) $(BUILD)/bench-pages:
 	$(call say,LINK)
 	$(Q)$(LINKING) -o $@ $^ $(LIBRARIES) $(MORE)
-bench-programs: all $(BENCH_LOADS) $(BENCH_CORES)
+bench-programs: all $(BENCH_LOADS) $(BENCH_CORES) $(BUILD)/bench-pages
 bench-packages: packages # the programs to compare with; without them, the table has fewer rows
 	-@$(WITH_SETTINGS) .ci/packages $@
 bench: bench-programs bench-packages

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+/* client_rules.h - the constants of clients/web that the generator imitates
+ *
+ * test_page_generator.py compares each value with the constant of that name in that file. */
+#pragma once
+
+/* clang-format off */
+#define CLIENT_RULES(X) \
+    X("crowd.js", QUIET_MS, 2000) \
+    X("crowd.js", KEEPALIVE_MS_PER_PAGE, 8) \
+    X("crowd.js", SPREAD_MS_PER_PAGE, 2) \
+    X("crowd.js", SPREAD_MAX_MS, 8000) \
+    X("crowd.js", ATTEMPT_MS, 20000) \
+    X("nodes.js", SOCKET_TIMEOUT_MS, 3000) \
+    X("nodes.js", OPENING_MS, 5000) \
+    X("nodes.js", REFUSED_MIN_MS, 5000) \
+    X("nodes.js", REFUSED_MAX_MS, 300000) \
+    X("nodes.js", RETRY_MIN_MS, 500) \
+    X("nodes.js", RETRY_MAX_MS, 30000) \
+    X("nodes.js", JITTER_MS, 250) \
+    X("nodes.js", FORGET_MS, 3000) \
+    X("life.js", URGENT_MS, 1000) \
+    X("life.js", URGENT_PERIOD_MS, 15000) \
+    X("request.js", TIMEOUT_MS, 5000) \
+    X("finding.js", DEADLINE_MS, 15000) \
+    X("ice_servers.js", FRESH_MS, 10000) \
+    X("ice_servers.js", REFRESH_MS, 500) \
+    X("negotiation.js", REPEAT_MS, 2000) \
+    X("negotiation.js", RETRY_MS, 500) \
+    X("negotiation.js", BACKOFF_MAX_MS, 15000) \
+    X("negotiation.js", DELIVERIES_MAX, 10)
+/* clang-format on */
+
+#define AS_ENUMERATOR(file, name, value) name = (value),
+enum { CLIENT_RULES(AS_ENUMERATOR) };
+
+#define BACKOFF_FACTOR  1.3   /* of negotiation.js */
+#define CALL_TIMEOUT_MS 30000 /* TIMEOUT_MS of calls.js */
+
+/* The functions of crowd.js. */
+unsigned crowd_ttl_seconds(unsigned max_keepalive_ms);
+double crowd_keepalive_ms(unsigned page_count, unsigned max_keepalive_ms);
+double crowd_response_ms(unsigned page_count, double round_trip_ms);
+double crowd_spread_ms(unsigned page_count);
+
+/* Prints a JSON object. Each key is a file of the client, and a constant or a call in it. */
+void client_rules_print(void);

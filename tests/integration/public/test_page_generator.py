@@ -1,0 +1,249 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Compares the load generator in tests/bench/pages with the guide's page in Chromium.
+
+Both go through one scenario: a page opens, and a second one calls it. Both are idle, and then close,
+the caller first."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import math
+import os
+import re
+import signal
+import subprocess
+import urllib.parse
+from pathlib import Path
+from typing import Any, Callable, Iterator
+
+import pytest
+
+import harness
+import manual
+import pages
+from dialogue import Program
+from harness import Cluster, wait_until
+from own_network import own_network  # noqa: F401 (a fixture)
+from site_templates import narrow_permissions, node_settings, plain_haproxy
+from test_web_bundle import start_haproxy
+from traffic_recorder import Message, Recorder, recording
+
+pytestmark = pytest.mark.extended("needs root, Chromium and Node.js")
+
+GENERATOR = harness.BUILD / "bench-pages"
+CLIENT = Path(__file__).resolve().parents[3] / "clients/web"
+PROXY = ("127.0.0.1", 80)
+LAN_ADDRESS = "192.0.2.1"
+TIMEOUT_S = 90  # includes the start of Chromium
+SIZE_TOLERANCE = 0.1
+INTERVAL_TOLERANCE = 0.15
+# The client repeats an unanswered offer after 1.5 s or more, which a busy machine can cause.
+REPEAT_MIN_S = 1.0
+RUNS_MAX = 3
+PEER_ID = r"visitor-[\da-f-]{36}"
+VARYING_FIELDS = {"peer_id", "lease_token", "id", "to", "session", "sdp", "connect_ms"}
+# Shows the pages that the file `pages` lists, each in a frame.
+FRAMES = """<!doctype html><body><script type="module">
+const frames = new Map();
+for (;;) {
+  const names = (await (await fetch('pages', { cache: 'no-store' })).text()).split(' ');
+  for (const [name, frame] of frames) if (!names.includes(name)) frame.remove();
+  for (const src of names.filter((name) => name && !frames.has(name)))
+    frames.set(src, document.body.appendChild(
+      Object.assign(document.createElement('iframe'), { src })));
+  await new Promise((resolve) => setTimeout(resolve, 300));
+}
+</script>"""
+# On a busy machine, gathering candidates and finding a path can take longer than the client waits,
+# and it then sends more messages. This makes those two timers wait for the machine.
+LONGER_TIMERS = """<script>{
+const set = setTimeout;
+window.setTimeout = (run, ms, ...more) => set(run, %s.includes(ms) ? 25000 : ms, ...more);
+window.Worker = undefined; /* the client has a second clock in one */
+}</script>"""
+
+Show = Callable[[list[Recorder]], None]
+
+
+def source_constant(file: str, prefix: str) -> float:
+    """Returns the number, or product of numbers, that follows the prefix in a file of the client."""
+    match = re.search(rf"\b{prefix} ([\d. *]+)[;,]", (CLIENT / file).read_text())
+    assert match, f"{file} no longer has {prefix}"
+    return math.prod(float(factor) for factor in match[1].split("*"))
+
+
+@pytest.fixture
+def site(own_network: None, cluster: Cluster, tmp_path: Path) -> Iterator[None]:  # noqa: F811
+    """Starts a site in the test's own network. Its TURN server is only listed: direct calls do not
+    use it."""
+    # Chromium gathers ICE candidates only on the interface of the default route.
+    for command in ("link add lan up type veth peer name other", "link set other up",
+                    f"address add {LAN_ADDRESS}/24 dev lan", "route add default dev lan"):
+        harness.run("ip", *command.split())
+    node = cluster.add("site", [
+        *(f"--{name}={value}" for name, value in node_settings().items()),
+        "--key-file", harness.secret_file(tmp_path / "keys", harness.aurora("key", "new")),
+        "--turn-secret-file", harness.secret_file(tmp_path / "turn", "0" * 32),
+        "--stun", LAN_ADDRESS, "--service", f"stun {LAN_ADDRESS}:3478 check=none",
+        "--service", f"turn {LAN_ADDRESS}:3479 check=none"])
+    token = harness.aurora("token", "new", "--data", node.data, *narrow_permissions())
+    config = plain_haproxy(tmp_path, "%s:%d" % PROXY, node.http, token)
+    with contextlib.ExitStack() as made:
+        start_haproxy(made, tmp_path / "haproxy.cfg", config, PROXY[1])
+        yield
+
+
+@contextlib.contextmanager
+def real_pages(folder: Path) -> Iterator[Show]:
+    folder.mkdir()
+    (folder / "index.html").write_text(FRAMES)
+    timers = [source_constant("negotiation.js", name) for name in ("GATHERING_MS =", "none:")]
+    page = manual.example("public-site-page") + LONGER_TIMERS % timers
+
+    def show(recorders: list[Recorder]) -> None:
+        names = [f"{each.server_address[1]}.html" for each in recorders]
+        for name, each in zip(names, recorders):
+            (folder / name).write_text(
+                page.replace("https://discovery.example.net", f"http://{each.address}"))
+        (folder / "next").write_text(" ".join(names))
+        (folder / "next").rename(folder / "pages")
+
+    show([])
+    with pages.served(folder) as url, open(folder / "chromium.log", "wb") as log:
+        # Unlike pages.shown(), this keeps the defaults that decide which candidates a call has.
+        command = [pages.headless_chromium(), "--headless", "--no-sandbox", "--disable-gpu",
+                   "--disable-dev-shm-usage", "--remote-debugging-port=0",
+                   f"--user-data-dir={folder / 'profile'}", url]
+        with subprocess.Popen(command, stdout=log, stderr=log, process_group=0) as browser:
+            try:
+                yield show
+            finally:
+                os.killpg(browser.pid, signal.SIGKILL)
+
+
+@contextlib.contextmanager
+def generated_pages(folder: Path) -> Iterator[Show]:
+    """Each page is a process, because each has its own recorder as its endpoint."""
+    folder.mkdir()
+    running: dict[Recorder, Program] = {}
+
+    def show(recorders: list[Recorder]) -> None:
+        for each in set(running) - set(recorders):
+            assert running.pop(each).ends() == 0
+        for each in set(recorders) - set(running):
+            running[each] = programs.enter_context(Program(
+                GENERATOR, "--endpoints", each.address, "--slots", "1", "--total-slots", "2",
+                "--first-slot", str(len(running)), "--shared", folder / "pages"))
+            running[each].tell("rates 1 0 0")
+
+    with contextlib.ExitStack() as programs:
+        yield show
+
+
+def idle_times_s(page: Recorder) -> list[float]:
+    """Returns the time from each response to a heartbeat until the next heartbeat, if nothing else
+    arrived. A busy machine can make these longer, but not shorter."""
+    relevant = [each for each in page.messages
+                if not each.is_from_page or each.fields["type"] == "heartbeat"]
+    return [after.time - before.time for before, after in zip(relevant, relevant[1:])
+            if (before.fields["type"], after.fields["type"]) == ("renewed", "heartbeat")]
+
+
+def run_scenario(show: Show) -> list[Recorder]:
+    """Returns the records of the called page and the caller."""
+
+    def wait(condition: Callable[[], object], what: str) -> None:
+        wait_until(condition, TIMEOUT_S, (what, callee.requests, callee.messages, caller.messages))
+
+    with recording(PROXY) as callee, recording(PROXY) as caller:
+        show([callee])
+        # After a heartbeat, the page has got its empty sample, and will call nobody.
+        wait(lambda: callee.sent("heartbeat") and any("/discover" in x for x in callee.requests),
+             "the first page has registered")
+        show([callee, caller])
+        wait(lambda: caller.sent("call"), "the call is reported")
+        wait(lambda: idle_times_s(caller) and idle_times_s(callee), "both pages are idle")
+        show([callee])
+        wait(lambda: caller.sent("close"), "the caller has closed")
+        wait(lambda: any("end" in each.fields["data"]["rtc"] for each in callee.sent("send")),
+             "the called page has ended the call")
+        show([])
+        wait(lambda: callee.sent("close"), "the called page has closed")
+    return [callee, caller]
+
+
+def request_shape(head: str) -> tuple[Any, ...]:
+    """Returns the method, the path, the parameters, and the names of the headers."""
+    first, *headers = head.strip().split("\r\n")
+    method, target, _ = first.split()
+    url = urllib.parse.urlsplit(re.sub(PEER_ID, "ID", target))
+    return (method, url.path, sorted(urllib.parse.parse_qsl(url.query)),
+            sorted(header.split(":")[0].lower() for header in headers))
+
+
+def message_shape(fields: dict[str, Any]) -> dict[str, Any]:
+    """Replaces the values that differ between runs with their types."""
+    return {name: message_shape(value) if isinstance(value, dict)
+            else type(value).__name__ if name in VARYING_FIELDS else value
+            for name, value in fields.items()}
+
+
+def messages_of(page: Recorder) -> list[Message]:
+    """Returns what the page has sent, with only one heartbeat, and without late repetitions."""
+    kept = []
+    last_sent_at: dict[str, float] = {}
+    for each in page.messages:
+        if each.is_from_page and each.fields["type"] != "heartbeat":
+            content = json.dumps(each.fields.get("data", each.fields))
+            if each.time - last_sent_at.get(content, each.time) < REPEAT_MIN_S:
+                kept.append(each)
+            last_sent_at[content] = each.time
+    return kept + page.sent("heartbeat")[:1]
+
+
+def assert_same_traffic(real: Recorder, generated: Recorder) -> None:
+    assert [*map(request_shape, generated.requests)] == [*map(request_shape, real.requests)]
+    expected, actual = messages_of(real), messages_of(generated)
+    assert ([message_shape(each.fields) for each in actual]
+            == [message_shape(each.fields) for each in expected])
+    assert [each.size for each in actual] == pytest.approx([each.size for each in expected],
+                                                           rel=SIZE_TOLERANCE)
+
+
+@pytest.mark.usefixtures("site")
+def test_the_generator_sends_what_the_guides_page_sends(tmp_path: Path) -> None:
+    """A stall of the machine can delay a heartbeat, or make a page reconnect, so the scenario may
+    be repeated. A real difference shows in every run."""
+    for run in range(1, RUNS_MAX + 1):
+        with real_pages(tmp_path / f"real-{run}") as show:
+            real = run_scenario(show)
+        with generated_pages(tmp_path / f"generated-{run}") as show:
+            generated = run_scenario(show)
+        try:
+            for pair in zip(real, generated):
+                assert_same_traffic(*pair)
+            expected_s, actual_s = (min(idle_times_s(callee) + idle_times_s(caller))
+                                    for callee, caller in (real, generated))
+            assert actual_s == pytest.approx(expected_s, rel=INTERVAL_TOLERANCE)
+            return
+        except AssertionError as error:
+            if run == RUNS_MAX:
+                raise
+            print(f"run {run}: {error}")
+
+
+def test_the_generator_has_the_clients_timing_rules() -> None:
+    """The scenario has neither a crowd nor a failure, so this compares their rules directly."""
+    rules = json.loads(harness.run(GENERATOR, "--constants"))
+    calls = [key for key in rules if key.endswith(")")]
+    script = (f"import * as crowd from '{(CLIENT / 'crowd.js').as_uri()}';"
+              f"console.log(JSON.stringify([{','.join(calls).replace('.js ', '.')}]));")
+    expected = dict(zip(calls, json.loads(harness.run("node", "--input-type=module", "-e", script))))
+    for file, name in (key.split() for key in rules if key not in calls):
+        expected[f"{file} {name}"] = source_constant(file, f"const {name} =")
+    assert rules == expected
+
+    # A new rule in crowd.js needs its counterpart.
+    functions = re.findall(r"export const ([a-z]\w+)", (CLIENT / "crowd.js").read_text())
+    assert set(functions) == {re.split("[ (]", call)[1] for call in calls}
