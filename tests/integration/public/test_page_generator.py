@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Compares the load generator in tests/bench/pages with the guide's page in Chromium.
 
-Both go through one scenario: a page opens, and a second one calls it. Both are idle, and then close,
-the caller first."""
+Both go through one scenario: a page opens, and a second one calls it. Both are idle, and then
+close, the caller first."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ Show = Callable[[list[Recorder]], None]
 
 
 def source_constant(file: str, prefix: str) -> float:
-    """Returns the number, or product of numbers, that follows the prefix in a file of the client."""
+    """Returns the number, or product of numbers, after the prefix in a file of the client."""
     match = re.search(rf"\b{prefix} ([\d. *]+)[;,]", (CLIENT / file).read_text())
     assert match, f"{file} no longer has {prefix}"
     return math.prod(float(factor) for factor in match[1].split("*"))
@@ -239,7 +239,8 @@ def test_the_generator_has_the_clients_timing_rules() -> None:
     calls = [key for key in rules if key.endswith(")")]
     script = (f"import * as crowd from '{(CLIENT / 'crowd.js').as_uri()}';"
               f"console.log(JSON.stringify([{','.join(calls).replace('.js ', '.')}]));")
-    expected = dict(zip(calls, json.loads(harness.run("node", "--input-type=module", "-e", script))))
+    results = json.loads(harness.run("node", "--input-type=module", "-e", script))
+    expected = dict(zip(calls, results))
     for file, name in (key.split() for key in rules if key not in calls):
         expected[f"{file} {name}"] = source_constant(file, f"const {name} =")
     assert rules == expected
