@@ -422,6 +422,7 @@ Benchmark:
   bench-networks  measure calls between browsers on six kinds of networks (as root)
   bench-transfers measure large transfers over WebRTC, next to PeerJS
   bench-visitors  measure a public site with up to 100,000 visitors during faults (as root)
+  bench-public    measure open pages at a public site, next to PeerServer (as root)
   bench-traffic   measure wrong answers during ordinary faults, next to Consul (as root)
   bench-regions   measure nodes on delayed links, next to Serf and the simulator (as root)
   bench-catalogue measure the CPU time that readers of the catalogue cost, next to Consul

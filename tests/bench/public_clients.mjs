@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+/* public_clients.mjs - real JavaScript clients for public_clients.py: node FILE LIBRARY OPTIONS
+ *
+ * Reads commands and writes their results as lines of JSON. `at` is in seconds since 1970. */
+import { randomUUID } from 'node:crypto';
+import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+const POLL_MS = 20;
+const GIVE_UP_MS = 60000;
+const { DiscoveryClient } = await import(process.argv[2]);
+const options = JSON.parse(process.argv[3]);
+/** Each client's latest WebSocket, and when it was registered over it. */
+const seats = [];
+
+/** Their own archetype keeps the generator's pages from calling them: Node.js has no WebRTC. */
+async function registered(endpoints) {
+  const peerId = `visitor-${randomUUID()}`;
+  const client = new DiscoveryClient({ ...options, endpoints, peerId, archetypes: ['real'] });
+  client.on('message', () => {});
+  client.on('error', () => {});
+  const deadline = Date.now() + GIVE_UP_MS;
+  client.startHeartbeat().catch(() => {});
+  while (!client.socket && Date.now() < deadline) await sleep(POLL_MS);
+  return client;
+}
+
+const commands = {
+  async open({ lists, periodMs }) {
+    const arrivals = lists.map((endpoints, index) =>
+      sleep(periodMs * index / lists.length).then(() => registered(endpoints)));
+    for (const client of await Promise.all(arrivals))
+      seats.push({ client, socket: client.socket, at: Date.now() / 1000 });
+    return commands.state();
+  },
+
+  state: () => seats.map(({ client, at }) => ({ endpoint: client.socket?.endpoint ?? null, at })),
+
+  /** Returns the seconds that a new client needs to register over a WebSocket. */
+  async newcomer({ endpoints }) {
+    const began = Date.now();
+    const client = await registered(endpoints);
+    const seconds = (Date.now() - began) / 1000;
+    await client.close();
+    return seconds;
+  },
+
+  /** Each client sends a message to the next one. Returns how many received none. */
+  async audit() {
+    const waiting = new Set(seats.map(({ client }) => client));
+    seats.forEach(({ client }, index) => {
+      client.on('message', () => waiting.delete(client));
+      client.send(seats[(index + 1) % seats.length].client.peerId, 'audit').catch(() => {});
+    });
+    const deadline = Date.now() + GIVE_UP_MS / 6;
+    while (waiting.size > 0 && Date.now() < deadline) await sleep(POLL_MS);
+    return waiting.size;
+  },
+};
+
+setInterval(() => {
+  for (const seat of seats) {
+    const { socket } = seat.client;
+    if (socket && socket !== seat.socket) Object.assign(seat, { socket, at: Date.now() / 1000 });
+  }
+}, POLL_MS);
+
+for await (const line of createInterface({ input: process.stdin })) {
+  const { command, ...fields } = JSON.parse(line);
+  console.log(JSON.stringify({ result: await commands[command](fields) }));
+}
+process.exit(0);
