@@ -69,7 +69,8 @@ def measure(folder: pathlib.Path, pages: int, hosts: int, idle_s: float,
         progress(f"{title}: {calls:,} calls, generator {crowd.late_s(idle.began_s):.2f} s late")
     return {group: {
         "CPU per idle page (µs per second)": 1e6 * idle.cores(group) / pages,
-        "memory per idle page (KB)": (filled[group] - empty[group]) / pages / 1e3,
+        "memory with idle pages (MB)": filled[group] / 1e6,
+        "memory growth per idle page (KB)": (filled[group] - empty[group]) / pages / 1e3,
         "CPU per call (ms)":
             1e3 * (calling.cpu_s(group) - idle.cores(group) * calling.seconds()) / calls,
         "memory growth per call (KB)": max(0, called[group] - filled[group]) / calls / 1e3,
