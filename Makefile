@@ -338,6 +338,10 @@ bench: bench-programs bench-packages
 	$(Q)BUILD=$(BUILD) tests/bench/run
 bench-quick: bench-programs # compares only with Consul, so needs no packages
 	$(Q)BUILD=$(BUILD) tests/bench/run quick
+bench-public: bench-programs # options: tests/bench/public_options.py
+	$(Q)BUILD=$(BUILD) tests/bench/run public
+bench-public-%: bench-programs
+	$(Q)BUILD=$(BUILD) tests/bench/run public-$*
 bench-page: bench-programs bench-packages # measures the tables of the performance page; ONLY=WORD
 	$(Q)BUILD=$(BUILD) tests/bench/figures --measure $(ONLY)
 bench-%: bench-programs bench-packages
@@ -449,7 +453,7 @@ help:
     asan ubsan sanitize clang fuzz test-agents fuzz-build web cover tidy lint format run sim \
     sim-determinism sim-grid sim-mutants build-sanitized test-systemd test-no-addons compatibility \
     guards mutants screenshots reference bench bench-quick bench-page figures bench-programs \
-    bench-packages deb static packages clean help test-sanitized sim-explore build-integration \
+    bench-public bench-packages deb static packages clean help test-sanitized sim-explore build-integration \
     releases site sim-restore test-wasm
 .SECONDARY:
 -include $(shell find $(BUILD) -name '*.d' -type f 2>/dev/null)
