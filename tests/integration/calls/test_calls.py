@@ -13,6 +13,7 @@ from typing import Any
 import pytest
 
 from call_lab import Lab, in_release_check, lab, shared_lab  # noqa: F401 (fixtures)
+from cpu_share import larger_cpu_share
 from rtc_peers import TIMEOUT_S, Channel, Peer
 
 pytestmark = pytest.mark.extended("needs root and browsers", minutes=2)
@@ -105,12 +106,13 @@ def test_each_side_restarts_ice(lab: Lab, first: str, second: str) -> None:  # n
                 if row.get("nominated")} - {None}  # fmt: skip
 
     in_firefox = outgoing if first == "firefox" else incoming
-    for peer in callee, caller:
+    with larger_cpu_share(caller.runtime.process.pid, callee.runtime.process.pid):
+        for peer in callee, caller:
+            outgoing.ping()
+            before = nominated_ports(in_firefox)
+            peer.runtime.evaluate(f"peers['{peer.id}'].channels[0].connection.restartIce()")
+            in_firefox.wait_for(lambda _: nominated_ports(in_firefox) - before, "a path is new")
         outgoing.ping()
-        before = nominated_ports(in_firefox)
-        peer.runtime.evaluate(f"peers['{peer.id}'].channels[0].connection.restartIce()")
-        in_firefox.wait_for(lambda _: nominated_ports(in_firefox) - before, "a new path is used")
-    outgoing.ping()
 
 
 def test_further_channel_needs_no_node(lab: Lab) -> None:  # noqa: F811

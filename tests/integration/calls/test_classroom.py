@@ -4,8 +4,16 @@
 import pytest
 
 from classroom import measure
+from cpu_share import ONE_AT_A_TIME, larger_cpu_share
 
-pytestmark = pytest.mark.extended("needs HAProxy and Node.js")
+pytestmark = [pytest.mark.extended("needs HAProxy and Node.js", minutes=1), ONE_AT_A_TIME]
+
+
+@pytest.fixture(autouse=True)
+def enough_cpu():
+    """One process does the work of all pages, whose calls time out as usual."""
+    with larger_cpu_share():
+        yield
 
 
 @pytest.mark.parametrize("scenario", ["direct", "relayed"])

@@ -12,11 +12,13 @@ from typing import Any
 import pytest
 
 import manual
+from cpu_share import ONE_AT_A_TIME, larger_cpu_share
 from harness import wait_until
 from public_lab import NAME, REQUIREMENTS, UP, public_lab
 from rtc_peers import TIMEOUT_S, Runtime
 
-pytestmark = [pytest.mark.extended("needs root and browsers", minutes=1), *REQUIREMENTS]
+pytestmark = [pytest.mark.extended("needs root and browsers", minutes=1), ONE_AT_A_TIME,
+              *REQUIREMENTS]  # fmt: skip
 
 FILE_NAME = "<b>notes</b> é.html"
 FILE_BYTES = "Uint8Array.from({ length: 300000 }, (_, i) => i % 251)"
@@ -77,16 +79,18 @@ def test_visitors_with_the_same_link_share_video_and_files(tmp_path: Path) -> No
         assert re.fullmatch("#[0-9a-f-]{36}", fragment)
         assert stranger.wait_for("page.location.hash") != fragment
 
-        ben = Visitor(firefox, "ben", fragment)
-        anna.wait_for_others(1)
-        ben.wait_for_others(1)
-        anna.share_file_with(ben)
-        ben.share_file_with(anna)
-        assert "browser" not in lab.request("/discover")[1]
+        firefox.evaluate("")  # its start has no deadline, and would take much of the larger share
+        with larger_cpu_share(chromium.process.pid, firefox.process.pid):
+            ben = Visitor(firefox, "ben", fragment)
+            anna.wait_for_others(1)
+            ben.wait_for_others(1)
+            anna.share_file_with(ben)
+            ben.share_file_with(anna)
+            assert "browser" not in lab.request("/discover")[1]
 
-        for reloading, staying in (anna, ben), (ben, anna):
-            before = staying.wait_for_others(1)
-            reloading.run("page.location.reload()")
-            wait_until(lambda: staying.wait_for_others(1) != before, TIMEOUT_S, "a new member")
-            reloading.wait_for_others(1)
-        assert stranger.run("return all('video[id], li').length") == 0
+            for reloading, staying in (anna, ben), (ben, anna):
+                before = staying.wait_for_others(1)
+                reloading.run("page.location.reload()")
+                wait_until(lambda: staying.wait_for_others(1) != before, TIMEOUT_S, "a new ID")
+                reloading.wait_for_others(1)
+            assert stranger.run("return all('video[id], li').length") == 0

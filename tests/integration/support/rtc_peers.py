@@ -56,9 +56,17 @@ FIREFOX_SETTINGS = {
     "network.proxy.type": 0,
     "termsofuse.bypassNotification": True,
 }
-# A synthetic camera and microphone, which pages may use without asking.
+# A synthetic camera and microphone, which pages may use without asking. The video is small and
+# slow, because that of the default camera would keep a core busy.
+WIDTH, HEIGHT, FRAMES_PER_S = 160, 120, 4
 CHROMIUM_CAMERA = ["--use-fake-device-for-media-stream", "--use-fake-ui-for-media-stream"]
-FIREFOX_CAMERA = {"media.navigator.streams.fake": True, "media.navigator.permission.disabled": True}
+FIREFOX_CAMERA = {
+    "media.navigator.permission.disabled": True,
+    "media.navigator.streams.fake": True,
+    "media.navigator.video.default_fps": FRAMES_PER_S,
+    "media.navigator.video.default_height": HEIGHT,
+    "media.navigator.video.default_width": WIDTH,
+}
 
 
 class PeerError(Exception):
@@ -135,11 +143,21 @@ def client_root(release: Release, folder: Path) -> Path:
     return folder
 
 
+def chromium_camera(folder: Path) -> list[str]:
+    """Returns the flags for a camera that alternates between two shades. Chromium takes the size
+    only from a video file."""
+    video = folder / "camera.y4m"
+    header = f"YUV4MPEG2 W{WIDTH} H{HEIGHT} F{FRAMES_PER_S}:1 Ip A1:1 C420jpeg\n".encode()
+    frames = [b"FRAME\n" + bytes([shade]) * (WIDTH * HEIGHT * 3 // 2) for shade in (100, 150)]
+    video.write_bytes(b"".join([header, *frames]))
+    return [*CHROMIUM_CAMERA, f"--use-file-for-fake-video-capture={video}"]
+
+
 def command_line(kind: str, folder: Path, has_camera: bool = False) -> list[str]:
     if kind == "python":
         return [sys.executable, "-B", str(ROOT / DRIVERS / "rtc_driver.py")]
     if kind == "chromium":
-        camera = CHROMIUM_CAMERA if has_camera else []
+        camera = chromium_camera(folder) if has_camera else []
         return [headless_chromium(), *CHROMIUM_FLAGS, *camera, f"--user-data-dir={folder}"]
     assert kind == "firefox", kind
     program = shutil.which("firefox-esr") or shutil.which("firefox")
