@@ -211,8 +211,11 @@ RUN      := $(IN_BUILD) tests/run
 # Between them, `test`, `test-all` and `release-check` run every test (tests/README.md).
 test: all $(UNIT) $(SCENARIO)
 	$(Q)$(RUN) --only quick tests/integration $(SCENARIO) $(UNIT)
-test-all: build-integration $(UNIT) $(SCENARIO)
-	$(Q)$(RUN) --only extended $(if $(RETRY),--retry) tests/integration $(SCENARIO) $(UNIT)
+# The programs that may have extended tests. Compiling the others would take a minute.
+EXTENDED := $(foreach a,scenario $(AREAS),\
+    $(if $(shell grep -l _extended /dev/null $(call named,$(a),test)),$(BUILD)/tests/test_$(a)))
+test-all: build-integration $(EXTENDED)
+	$(Q)$(RUN) --only extended $(if $(RETRY),--retry) tests/integration $(EXTENDED)
 # Criterion itself leaks memory if tests with time limits run at once, which sanitizers report.
 # The largest program then runs as two halves, so that it does not end long after the others.
 HALVED := $(filter-out %_node,$(UNIT)) $(foreach p,[a-i] [!a-i],'$(BUILD)/tests/test_node::$(p)*')
