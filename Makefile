@@ -456,7 +456,7 @@ help:
     asan ubsan sanitize clang fuzz test-agents fuzz-build web cover tidy lint format run sim \
     sim-determinism sim-grid sim-mutants build-sanitized test-systemd test-no-addons compatibility \
     guards mutants screenshots reference bench bench-quick bench-page figures bench-programs \
-    bench-public bench-packages deb static packages clean help test-sanitized sim-explore build-integration \
-    releases site sim-restore test-wasm
+    bench-public bench-packages deb static packages clean help test-sanitized sim-explore \
+    build-integration releases site sim-restore test-wasm
 .SECONDARY:
 -include $(shell find $(BUILD) -name '*.d' -type f 2>/dev/null)
