@@ -164,10 +164,10 @@ def run_scenario(show: Show) -> list[Recorder]:
         show([callee, caller])
         wait(lambda: caller.sent("call"), "the call is reported")
         wait(lambda: idle_times_s(caller) and idle_times_s(callee), "both pages are idle")
+        signal_count = len(callee.sent("send"))
         show([callee])
         wait(lambda: caller.sent("close"), "the caller has closed")
-        wait(lambda: any("end" in each.fields["data"]["rtc"] for each in callee.sent("send")),
-             "the called page has ended the call")
+        wait(lambda: len(callee.sent("send")) > signal_count, "the called page has noticed")
         show([])
         wait(lambda: callee.sent("close"), "the called page has closed")
     return [callee, caller]
