@@ -165,21 +165,20 @@ class Crowd:
                          f"down, {self.total('arriving'):,} arriving")  # fmt: skip
         return False
 
-    def stop_arrivals(self) -> None:
-        self.set_rates()
-        self.wait("last arrivals", FINISH_S, lambda: self.total("arriving") == 0)
-
     def finish_calls(self) -> None:
-        self.wait("last calls", FINISH_S, lambda: self.total("calls") == 0)
+        self.wait("last calls", FINISH_S, lambda: self.total("calls") + self.total("arriving") == 0)
 
     def unreachable(self) -> int:
-        """Sends every page a message from another one. Returns how many have not received it."""
+        """Sends every page a message from another one. Returns how many have not received it,
+        except for newcomers that register only after the audit has begun."""
+        self.set_rates()
         began_s, sending_s = time.monotonic(), math.ceil(self.size / AUDIT_PER_S)
         for each in self.generators:
             each.tell(f"audit {sending_s}")
 
         def missing() -> int:
-            return self.size - len({one["page"] for one in self.since(began_s, "reached")})
+            found = self.since(began_s, "reached") + self.since(began_s, "new")
+            return max(0, self.size - len({one["page"] for one in found}))
 
         self.wait("audit", sending_s + AUDIT_GRACE_S, lambda: missing() == 0)
         return missing()

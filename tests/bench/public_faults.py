@@ -67,11 +67,13 @@ def fault_rows(crowd: Crowd, clients: Clients, name: str, fault: Callable[[], No
     backs = crowd.since(began_s, "back")
     back_s = max((one["t"] for one in backs), default=began_s) - began_s
     clients_back_s = max(0, clients.last_back_s() - began_s)
-    crowd.stop_arrivals()
     audit_s = time.monotonic() - began_s
     unreached = crowd.unreachable() + clients.unreachable()
     crowd.finish_calls()
-    progress(f"{title}: audit from {audit_s:.1f} s; {crowd.troubles(began_s)}")
+    reached_s = max((one["t"] for one in crowd.since(began_s, "reached")), default=began_s)
+    progress(f"{title}: audit from {audit_s:.1f} to {reached_s - began_s:.1f} s; "
+             f"{crowd.troubles(began_s)}")  # fmt: skip
+    newcomers = crowd.since(began_s, "new")
     failed, calls = crowd.calls(began_s)
     figures = {
         "calls": calls,
@@ -81,8 +83,10 @@ def fault_rows(crowd: Crowd, clients: Clients, name: str, fault: Callable[[], No
             RECOVERY_MAX_S if clients_down else clients_back_s,
         "pages still down at the end": down + clients_down,
         UNREACHED: unreached,
-        "longest wait of a newcomer (s)":
-            max((one["seconds"] for one in crowd.since(began_s, "new")), default=0),
+        "a newcomer's longest time to load the library (s)":
+            max((one["bundle_seconds"] for one in newcomers), default=0),
+        "a newcomer's longest time to register after that (s)":
+            max((one["seconds"] - one["bundle_seconds"] for one in newcomers), default=0),
         "reconnections": len(backs),
         "TLS handshakes per reconnection": handshakes / max(1, len(backs)),
         "CPU of all nodes (% of a core)": 100 * usage.cores(SERVERS),
