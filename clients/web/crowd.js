@@ -45,3 +45,7 @@ export const responseMs = (pageCount, roundTripMs) =>
 /** Returns the period over which the pages of a failed node spread their reconnections.
  * @param {number} pageCount */
 export const spreadMs = (pageCount) => Math.min(SPREAD_MAX_MS, SPREAD_MS_PER_PAGE * pageCount);
+
+/** Returns how long the handshakes of that many pages can keep a host busy.
+ * @param {number} pageCount */
+export const queueMs = (pageCount) => 2 * spreadMs(pageCount);

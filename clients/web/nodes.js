@@ -7,13 +7,13 @@
  * again later. */
 import { TokenFile } from './access_token.js';
 import { Attempts } from './attempts.js';
-import { ATTEMPT_MS, QUIET_MS, spreadMs } from './crowd.js';
+import { QUIET_MS, queueMs, spreadMs } from './crowd.js';
 import { faultOf, invalid, isNodeFault } from './error.js';
 import { Emitter } from './events.js';
 import { isNode } from './host.js';
 import { endpointOf, request } from './request.js';
 import { Socket } from './socket.js';
-import { onAbort, pause, setIdleTimer, withinResponsive } from './timers.js';
+import { isPage, onAbort, pause, setIdleTimer, withinResponsive } from './timers.js';
 
 /** Maximum number of endpoints. Each one that is down costs a timeout whenever all are tried. */
 export const ENDPOINTS_MAX = 16;
@@ -277,8 +277,9 @@ export class Nodes extends Emitter {
       : spreadMs(pageCount) - (error.code === 'timeout' ? keepaliveMs : 0);
   }
 
-  /* Opens a WebSocket, or returns null. A page from a crowd keeps trying while a handshake is
-   * pending: its WebSockets are not blocked, and falling back to HTTP would add more handshakes. */
+  /* Opens a WebSocket, or returns null. A page from a crowd waits for a pending handshake for as
+   * long as the crowd can explain the delay, because falling back to HTTP would add more. Only a
+   * page lets an attempt continue after that: it would keep a program from exiting. */
   async #opened() {
     const { signal } = this.options;
     if (this.tokenFile) await this.tokenFile.read();
@@ -286,11 +287,11 @@ export class Nodes extends Emitter {
     if (!this.mayOpen) return null;
     if (this.#spreadMs > 0 && !this.#attempts.hasSocket)
       await pause(Math.random() * this.#spreadMs, signal);
-    const until = Date.now() + ATTEMPT_MS;
+    const until = Date.now() + queueMs(this.#pageCount);
     let socket;
     do socket = await this.#tryNodes();
-    while (!socket && this.#pageCount > 0 && this.#attempts.isPending && Date.now() < until
-           && !signal.aborted);
+    while (!socket && this.#attempts.isPending && Date.now() < until && !signal.aborted);
+    if (!isPage) this.#attempts.cancel();
     if (socket) this.#pageCount = 0;
     this.#spreadMs = spreadMs(this.#pageCount);
     if (!socket) return null;

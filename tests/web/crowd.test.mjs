@@ -5,8 +5,9 @@
  * order, including those that their clients have abandoned, as a TLS proxy does. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { DiscoveryClient, packageUrl } from './support.mjs';
 
+globalThis.document = /** @type {any} */ ({}); /* makes the library behave as in a page */
+const { DiscoveryClient, packageUrl } = await import('./support.mjs');
 const { Nodes } = await import(new URL('nodes.js', packageUrl));
 
 let seed = Number(process.env.SEED ?? 1);
@@ -275,7 +276,7 @@ simulated('a crowd notices silence at different times, and waits no longer', asy
 });
 
 simulated('an overloaded host does each handshake once, and gets no other load', async (open) => {
-  const [first, second] = [new Host({ pageCount: 300 }), new Host({ handshakeMs: 50 })];
+  const [first, second] = [new Host({ pageCount: 4000 }), new Host({ handshakeMs: 50 })];
   const pages = await open(300, [first, second]);
   await advance(100);
   first.isDead = true;
@@ -283,6 +284,18 @@ simulated('an overloaded host does each handshake once, and gets no other load',
   assert(await untilAllAt(pages, second) <= 15200);
   assert.equal(second.handshakeTimes.length, 300);
   assert(pages.every(({ fallbackCount }) => fallbackCount === 0));
+});
+
+simulated('a stuck handshake delays a page only if its crowd could be the cause', async (open) => {
+  const host = new Host({ pageCount: 400 });
+  const [page] = await open(1, [host]);
+  await advance(100);
+  host.isDead = true;
+  host.closeAll(1006);
+  assert(await advance(30000, () => page.fallbackCount > 0) <= 3900);
+  host.isDead = false;
+  page.nodes.retried();
+  assert(await untilAllAt([page], host) <= 1400);
 });
 
 simulated('a slow handshake buys time for the first response', async (open) => {

@@ -7,7 +7,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { endpoints, everywhere, packageUrl, someId } from './support.mjs';
+import { endpoints, everywhere, packageUrl, proxyOf, someId } from './support.mjs';
 
 const home = await mkdtemp(join(tmpdir(), 'aurora-home-'));
 after(() => rm(home, { recursive: true }));
@@ -65,4 +65,22 @@ test('the client listens to nothing that ends the program', async () => {
     const names = process.eventNames().map(String);
     process.exit(40 + names.filter((name) => /exit|SIG|unca|unha/i.test(name)).length);`);
   assert.equal(await ended(program), 40);
+});
+
+test('a WebSocket that never opens does not keep a program running', async () => {
+  const proxy = await proxyOf(endpoints[0]);
+  proxy.ignoresUpgrades = Infinity;
+  const source = `
+    const { DiscoveryClient } = await import(process.argv[1]);
+    const client = await DiscoveryClient.create({ endpoints: process.argv[2] });
+    await client.join('group', () => {}).catch(({ code }) => console.log(code));
+    const failedAt = Date.now();
+    process.on('exit', () => console.log(Date.now() - failedAt < 10000 ? 'soon' : 'late'));`;
+  const program = spawn(process.execPath, [
+    '--input-type=module', '--eval', source, new URL('aurora.js', packageUrl).href, proxy.url]);
+  let output = '';
+  program.stdout.on('data', (text) => { output += text; });
+  await once(program, 'close');
+  proxy.close();
+  assert.equal(output, 'no-websocket\nsoon\n');
 });

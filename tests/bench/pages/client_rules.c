@@ -25,6 +25,11 @@ double crowd_spread_ms(unsigned page_count)
     return fmin(SPREAD_MAX_MS, SPREAD_MS_PER_PAGE * page_count);
 }
 
+double crowd_queue_ms(unsigned page_count)
+{
+    return 2 * crowd_spread_ms(page_count);
+}
+
 static void print_calls(unsigned count, unsigned ms)
 {
     printf("\"crowd.js keepaliveMs(%u, %u)\":%g,", count, ms, crowd_keepalive_ms(count, ms));
@@ -38,6 +43,7 @@ void client_rules_print(void)
     printf("{");
     for (size_t i = 0; i < sizeof counts / sizeof *counts; i++) {
         printf("\"crowd.js spreadMs(%u)\":%g,", counts[i], crowd_spread_ms(counts[i]));
+        printf("\"crowd.js queueMs(%u)\":%g,", counts[i], crowd_queue_ms(counts[i]));
         for (size_t k = 0; k < sizeof times_ms / sizeof *times_ms; k++)
             print_calls(counts[i], times_ms[k]);
     }

@@ -42,6 +42,7 @@ unsigned crowd_ttl_seconds(unsigned max_keepalive_ms);
 double crowd_keepalive_ms(unsigned page_count, unsigned max_keepalive_ms);
 double crowd_response_ms(unsigned page_count, double round_trip_ms);
 double crowd_spread_ms(unsigned page_count);
+double crowd_queue_ms(unsigned page_count);
 
 /* Prints a JSON object. Each key is a file of the client, and a constant or a call in it. */
 void client_rules_print(void);

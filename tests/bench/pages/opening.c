@@ -208,7 +208,7 @@ static void end_round(struct page *page)
                 endpoints_note_failure(&page->order, i, 0);
     if (o->opened) {
         take_socket(page);
-    } else if (o->page_count > 0 && is_any_pending(o) && now_ms < o->began_at_ms + ATTEMPT_MS) {
+    } else if (is_any_pending(o) && now_ms < o->began_at_ms + crowd_queue_ms(o->page_count)) {
         continue_after(page, 0, start_round);
     } else {
         opening_note_crowd(page, o->page_count, 0);
