@@ -19,7 +19,7 @@ from public_hosts import PAGE_NETWORK, Host, Site
 PROGRAM = BUILD / "bench-pages"
 SLOTS_PER_PROCESS = 5000  # a page may have three sockets, and a process only 20,000 files
 VISIT_S = 600
-FILL_PER_S = 700
+FILL_PER_S = 400  # more would queue up on two cores, and the queues would count as memory
 FILL_GRACE_S = 20
 TICK_S = 0.25
 PROGRESS_S = 5
