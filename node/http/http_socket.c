@@ -385,6 +385,8 @@ static void socket_take(struct http_socket *socket, const uint8_t *data, size_t 
     size_t taken = http_conn_feed(&socket->conn, data, len);
 
     stat_add(&socket->server->http->stats->bytes_in, len);
+    /* The client has been heard, so is_gone need not look for HTTP_UNHEARD_MS. */
+    socket->looked_ms = socket->server->http->now_ms + HTTP_UNHEARD_MS * 3 / 4;
     assert(taken == len || socket->stalled.len == 0);
     buffer_add(&socket->stalled, data + taken, len - taken);
 }

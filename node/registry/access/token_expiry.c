@@ -55,11 +55,20 @@ bool token_expiry_is_automatic(const struct claims *claims)
     return claims->ends_s - claims->made_s == 2 * DAY_S && strstr(claims->name, " on ") != NULL;
 }
 
+uint64_t token_expiry_near_s(const struct claims *claims)
+{
+    uint64_t notice_s = (claims->ends_s - claims->made_s) / 4;
+
+    if (notice_s > WARNING_MOST_S)
+        notice_s = WARNING_MOST_S;
+    return claims->ends_s > notice_s ? claims->ends_s - notice_s : 0;
+}
+
 static bool token_needs_warning(const struct claims *claims, enum token_use use, uint64_t now_s)
 {
-    uint64_t lifetime_s = claims->ends_s - claims->made_s, left_s = claims->ends_s - now_s;
+    uint64_t lifetime_s = claims->ends_s - claims->made_s;
 
-    if (claims->ends_s <= now_s || left_s > lifetime_s / 4 || left_s > WARNING_MOST_S)
+    if (claims->ends_s <= now_s || now_s < token_expiry_near_s(claims))
         return false;
     if (token_expiry_is_automatic(claims))
         return false;

@@ -21,6 +21,8 @@ enum token_use {
 
 /* Returns true for a token from the local node, which commands replace by themselves. */
 bool token_expiry_is_automatic(const struct claims *);
+/* Returns the time before which the token neither causes a warning nor expires. */
+uint64_t token_expiry_near_s(const struct claims *);
 void token_expiry_note(const struct claims *, enum token_use, uint64_t now_s);
 /* Notes a token that access_check has refused with ACCESS_EXPIRED, if it is genuine. */
 void token_expiry_note_expired(struct access *, const struct claims *, struct span token,

@@ -115,6 +115,7 @@ struct api {
     struct buffer open_query; /* the current request's query, without its access token */
     struct holds holds;
     uint64_t holds_moment;
+    uint64_t holds_due_s; /* until then, no hold's token is near its expiry */
     /* Whether this node may have missed the revocation of a token; see api_v1_access.c. */
     enum { CONTACT_KEPT, CONTACT_NEVER, CONTACT_LOST, CONTACT_REGAINED } contact;
     uint64_t contact_regained_ms;

@@ -8,6 +8,14 @@
 #include "node/registry/access/token_expiry.h"
 #include "node/registry/api/api.h"
 
+static void note_due_time(struct api *api, const struct claims *claims)
+{
+    uint64_t near_s = token_expiry_near_s(claims);
+
+    if (near_s < api->holds_due_s)
+        api->holds_due_s = near_s;
+}
+
 static void hold_link(struct api *api, struct hold *hold, void (*end)(struct hold *))
 {
     hold->api = api;
@@ -22,6 +30,7 @@ void hold_begin(struct api *api, struct hold *hold, const struct caller *caller,
         return;
     hold->claims = mem_alloc(sizeof *hold->claims);
     *hold->claims = *caller->claims;
+    note_due_time(api, hold->claims);
     hold_link(api, hold, end);
 }
 
@@ -117,13 +126,18 @@ void holds_look(struct api *api)
     struct holds over = LIST_HEAD_INITIALIZER(over);
     struct hold *hold, *next, *last = NULL;
 
+    if (!has_changed && api_now_s(api) < api->holds_due_s)
+        return;
     api->holds_moment = moment;
+    api->holds_due_s = UINT64_MAX;
     for (hold = LIST_FIRST(&api->holds); hold != NULL; hold = next) {
         next = LIST_NEXT(hold, next);
-        if (hold->claims != NULL)
+        if (hold->claims != NULL) {
+            note_due_time(api, hold->claims);
             token_expiry_note(hold->claims,
                               hold->keeps_service ? TOKEN_OF_SERVICE : TOKEN_OF_CONNECTION,
                               api_now_s(api));
+        }
         if (!hold_is_over(hold, has_changed))
             continue;
         LIST_REMOVE(hold, next);
