@@ -115,11 +115,14 @@ def visited_site(folder: pathlib.Path, name: str, pages: int) -> Iterator[tuple[
 
 
 def faults(folder: pathlib.Path, _: Optional[float]) -> Iterator[Row]:
+    """Pages do not return to a restarted node, so a death after that moves more of them."""
     for pages in page_counts():
+        with visited_site(folder, "death", pages) as (crowd, clients):
+            yield from fault_rows(crowd, clients, "dead host", crowd.site.hosts[0].power_off)
         with visited_site(folder, "faults", pages) as (crowd, clients):
             first, second, *_others = crowd.site.hosts
             yield from fault_rows(crowd, clients, "drained restart", second.restart)
-            yield from fault_rows(crowd, clients, "dead host", first.power_off)
+            yield from fault_rows(crowd, clients, "restart, then a dead host", first.power_off)
 
 
 def saturate(site: Site) -> None:

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* connection.c - non-blocking sockets and TLS */
+#define OPENSSL_SUPPRESS_DEPRECATED
 #include "tests/bench/pages/page.h"
 
 #include <err.h>
@@ -38,8 +39,38 @@ static int accept_certificate(X509_STORE_CTX *store, void *unused)
     return 1;
 }
 
+#if OPENSSL_VERSION_NUMBER < 0x30200000 && !defined(OPENSSL_NO_ENGINE)
+#include <openssl/engine.h>
+
+static int built_in_ec(ENGINE *engine, EVP_PKEY_METHOD **method, const int **nids, int nid)
+{
+    static const int supported = EVP_PKEY_EC;
+    (void)engine;
+    if (!method)
+        *nids = &supported;
+    else
+        *method = (EVP_PKEY_METHOD *)(uintptr_t)EVP_PKEY_meth_find(nid);
+    return 1;
+}
+
+/* OpenSSL before 3.2 searches all its decoders for the key of each certificate, which takes longer
+ * than the handshake's cryptography. It skips that for a type of key that an engine handles. */
+static void skip_decoder_search(void)
+{
+    ENGINE *engine = ENGINE_new();
+    if (!engine || !ENGINE_set_pkey_meths(engine, built_in_ec) ||
+        !ENGINE_set_default_pkey_meths(engine))
+        errx(2, "cannot set up an OpenSSL engine");
+}
+#else
+static void skip_decoder_search(void)
+{
+}
+#endif
+
 void connections_init(void)
 {
+    skip_decoder_search();
     tls_context = SSL_CTX_new(TLS_client_method());
     if (!tls_context || !SSL_CTX_set1_groups_list(tls_context, "X25519") ||
         !SSL_CTX_set_min_proto_version(tls_context, TLS1_3_VERSION) ||
