@@ -3,7 +3,7 @@
  * peers */
 import { reportCall } from './call_reports.js';
 import { Calls, parseConnectOptions } from './calls.js';
-import { AuroraError, invalid } from './error.js';
+import { AuroraError, invalid, isNodeFault } from './error.js';
 import { refuseGenerator } from './events.js';
 import { postAtExit } from './exit.js';
 import { Handled } from './handled.js';
@@ -32,7 +32,7 @@ export class DiscoveryClient extends Working {
   #platform = {
     timers: systemTimers,
     createConnection: (configuration) => new RTCPeerConnection(configuration),
-    fetchServers: () => this.get('/v1/ice'),
+    fetchServers: () => this.#fetchIceServers(),
     onResult: (result) =>
       this.#reportsCalls && reportCall(this.socket ?? this.nodes.ofGroups, result),
   };
@@ -203,6 +203,17 @@ export class DiscoveryClient extends Working {
    * errors. @internal */
   tell(peerId, data) {
     this.socket?.send(peerId, data).catch(() => {});
+  }
+
+  /* At a crowded node, uses the WebSocket, because a request usually needs a TLS handshake. */
+  async #fetchIceServers() {
+    const socket = this.socket ?? this.nodes.ofGroups;
+    try {
+      if (socket?.isCrowded) return await socket.ask('ice');
+    } catch (error) {
+      if (!isNodeFault(error)) throw error;
+    }
+    return this.get('/v1/ice');
   }
 
   /* Throws if heartbeats are off, because sending would turn them on again. */

@@ -17,10 +17,10 @@ import { NodeWebSocket } from './websocket.js';
 const ANSWERS = {
   registered: 'register', renewed: 'heartbeat', ended: 'goodbye', unwatched: 'unwatch',
   sent: 'send', joined: 'join', left: 'leave', published: 'publish',
-  answer: 'ask', working: 'work', rejected: 'reject',
+  answer: 'ask', working: 'work', rejected: 'reject', ice: 'ice',
 };
 /* Request types with an id, so that several can be pending at the same time. */
-const NAMED = new Set(['send', 'join', 'leave', 'publish', 'ask', 'reject']);
+const NAMED = new Set(['send', 'join', 'leave', 'publish', 'ask', 'reject', 'ice']);
 /* Request types that older nodes do not support. */
 const NEW = new Set(['join', 'leave', 'publish', 'ask', 'work']);
 /* Types of messages about jobs that this client works on. */
@@ -34,7 +34,7 @@ const MESSAGE_MAX_BYTES = (1 << 20) + (16 << 10);
 /* Job data may be 1 MiB of binary data, which base64 makes a third longer. */
 const JOB_MAX_BYTES = Math.floor((4 << 20) / 3) + (16 << 10);
 /* Responses that contain `pages` if the node has a crowd, as do errors of a heartbeat. */
-const COUNTS_PAGES = new Set(['registered', 'renewed', 'joined']);
+const COUNTS_PAGES = new Set(['registered', 'renewed', 'joined', 'alive']);
 /* The last part of a heartbeat's timeout has its own timer, in case this program was too busy to
  * read the response. */
 const MOMENT_MS = 100;
@@ -107,6 +107,8 @@ export class Socket {
   apiKey;
   /** The node's latest count of pages (crowd.js). Until it sends one, that of the previous node. */
   pageCount = 0;
+  /** True if this node has reported a crowd, and so also knows `keepalive` and `ice`. */
+  isCrowded = false;
   #maxKeepaliveMs;
   #roundTripMs; /* of the last heartbeat, or at first of the handshake */
   #heartbeatAt = 0; /* when a heartbeat was sent, until something arrives */
@@ -291,8 +293,11 @@ export class Socket {
   /** @param {Record<string, any>} words */
   #understood({ type, ...said }) {
     if (typeof type !== 'string') throw faultOf(this.endpoint, 'nonsense', 'a message has no type');
-    if (COUNTS_PAGES.has(type) || said.of === 'heartbeat')
-      this.pageCount = said.pages > 0 ? Number(said.pages) : 0;
+    if (COUNTS_PAGES.has(type) || said.of === 'heartbeat') {
+      this.isCrowded = said.pages > 0;
+      this.pageCount = this.isCrowded ? Number(said.pages) : 0;
+    }
+    if (type === 'alive') return;
     if (type === 'error' && said.of === 'call') return; /* nothing depends on a report */
     if (type === 'error') this.#refused(said);
     else if (type in ANSWERS) this.#answered(type, said);
@@ -372,7 +377,9 @@ export class Socket {
       const heardAt = this.#heardAt;
       const timeoutMs = responseMs(this.pageCount, this.#roundTripMs);
       this.#heartbeatAt = performance.now();
-      this.#web.send('{"type":"heartbeat"}');
+      /* `keepalive` renews the lease less often, so the program gets fewer `heartbeat` events. */
+      const isSparing = this.isCrowded && this.#maxKeepaliveMs > QUIET_MS;
+      this.#web.send(isSparing ? '{"type":"keepalive"}' : '{"type":"heartbeat"}');
       const isOther = await pause(timeoutMs - MOMENT_MS, signal)
         || await pause(MOMENT_MS + this.#bytes / BYTES_PER_MS, signal);
       if (!isOther && this.#heardAt === heardAt)

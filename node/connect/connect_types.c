@@ -14,6 +14,7 @@
 #include "node/registry/api/confirmation.h"
 #include "node/registry/api/departures.h"
 #include "node/registry/api/visitor.h"
+#include "node/registry/lists/ice.h"
 #include "node/registry/lists/watch_size.h"
 #include "node/registry/lists/watcher.h"
 #include "node/registry/peers/default_address.h"
@@ -274,6 +275,29 @@ static bool answered_heartbeat(struct connect *connect, struct http_exchange *ex
     return true;
 }
 
+static const struct connect_type connect_heartbeat = {"heartbeat", ask_heartbeat, "renewed",
+                                                      answered_heartbeat, CONNECT_COUNTS_PAGES};
+
+/* Only tests the connection, which costs about half as much as a renewal. Once half of the TTL
+ * has passed, the message counts as a heartbeat. */
+static void ask_keepalive(struct connect *connect, struct http_exchange *exchange,
+                          const struct json_object *message)
+{
+    struct api *api = connect->conn.api;
+    struct websocket *websocket = &connect->conn.websocket;
+    bool is_due =
+        connect->heartbeat.peer_id.len > 0 &&
+        api->http.now_ms >= connect->renewed_ms + (uint64_t)connect->terms.ttl_s * 1000 / 2;
+
+    if (is_due) {
+        connect->asked->type = &connect_heartbeat;
+        ask_heartbeat(connect, exchange, message);
+        return;
+    }
+    websocket_ping_every(websocket, websocket->ping_every_ms);
+    api_answer(api, exchange, &(struct api_answer){.status = 204});
+}
+
 static void ask_goodbye(struct connect *connect, struct http_exchange *exchange,
                         const struct json_object *message)
 {
@@ -361,6 +385,19 @@ static void ask_unwatch(struct connect *connect, struct http_exchange *exchange,
     api_answer(connect->conn.api, exchange, &(struct api_answer){.status = 204});
 }
 
+/* --- STUN and TURN servers --- */
+
+static void ask_ice(struct connect *connect, struct http_exchange *exchange,
+                    const struct json_object *message)
+{
+    struct caller caller = client_conn_caller(&connect->conn);
+
+    (void)message;
+    if (caller_may(connect->conn.api, exchange, &caller, RIGHT_ICE))
+        ice_respond(connect->conn.api, exchange, &caller,
+                    connect->has_from ? &connect->from : NULL);
+}
+
 /* --- Table of messages --- */
 
 static const struct connect_type types[] = {
@@ -373,6 +410,9 @@ static const struct connect_type types[] = {
     {"goodbye", ask_goodbye, "ended", answered_goodbye, CONNECT_FOR_VISITORS},
     {"call", call_reports_handle, NULL, NULL,
      CONNECT_TO_THE_END | CONNECT_FOR_VISITORS | CONNECT_PER_CALL},
+    {"keepalive", ask_keepalive, "alive", NULL,
+     CONNECT_TO_THE_END | CONNECT_FOR_VISITORS | CONNECT_COUNTS_PAGES},
+    {"ice", ask_ice, "ice", NULL, CONNECT_FOR_VISITORS},
     {0},
 };
 
@@ -406,7 +446,7 @@ static int types_print(char *text, size_t size, int len, const struct connect_ty
 
 static void refuse_type(struct connect *connect, struct http_exchange *exchange, struct span name)
 {
-    char text[256];
+    char text[320];
     int len = name.data == NULL
                   ? snprintf(text, sizeof text, "type: missing")
                   : snprintf(text, sizeof text, "type: \"%.*s\" is unknown",

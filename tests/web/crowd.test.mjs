@@ -54,6 +54,7 @@ class Host {
   pageCount = undefined;
   handshakeTimes = [];
   heartbeatCount = 0;
+  lastType = '';
   requestCount = 0;
   sockets = new Set();
   busyUntil = 0;
@@ -88,10 +89,12 @@ class FakeWebSocket {
   }
 
   send(text) {
-    const { host } = this, isHeartbeat = JSON.parse(text).type === 'heartbeat';
+    const { host } = this, { type } = JSON.parse(text), isHeartbeat = type !== 'register';
+    host.lastType = type;
     host.heartbeatCount += isHeartbeat;
     const refusal = { type: 'error', of: 'heartbeat', status: 404, error: 'no peer' };
-    const heartbeat = host.hasPeers ? { type: 'renewed' } : refusal;
+    const heartbeat = type === 'keepalive' ? { type: 'alive' }
+      : host.hasPeers ? { type: 'renewed' } : refusal;
     const response = { ...isHeartbeat ? heartbeat : { type: 'registered' }, pages: host.pageCount };
     if (!host.isDead)
       schedule(() => this.onmessage?.({ data: JSON.stringify(response) }), host.responseMs);
@@ -189,14 +192,18 @@ for (const [maxKeepaliveMs, pageCount, intervalMs] of [
     await open(1, [host], { maxKeepaliveMs });
     await advance(10.5 * intervalMs);
     assert.equal(host.heartbeatCount, 10);
+    assert.equal(host.lastType, intervalMs > 2000 ? 'keepalive' : 'heartbeat');
   });
 
 for (const hasPeers of [true, false])
-  simulated(`the interval shrinks when the crowd has left (peer: ${hasPeers})`, async (open) => {
-    const host = new Host({ pageCount: 5000, hasPeers });
+  simulated(`the interval follows the crowd (peer: ${hasPeers})`, async (open) => {
+    const host = new Host({ hasPeers });
     await open(1, [host], { maxKeepaliveMs: 8000 });
     await advance(1000);
+    host.pageCount = 5000;
+    await advance(2000);
     host.pageCount = undefined;
+    host.heartbeatCount = 0;
     await advance(16000);
     assert.equal(host.heartbeatCount, 5);
   });

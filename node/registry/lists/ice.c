@@ -4,6 +4,8 @@
  *
  * The servers are peers with the archetypes "stun" and "turn", so they are registered and expire
  * like any other peer. */
+#include "node/registry/lists/ice.h"
+
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -296,26 +298,32 @@ static const char *put_turn_peers(const struct api *api, const struct caller *ca
     return count > 0 ? NULL : why_none;
 }
 
-void api_v1_ice(struct api *api, const struct api_call *call)
+void ice_respond(struct api *api, struct http_exchange *exchange, const struct caller *caller,
+                 const struct addr *client)
 {
     struct json_writer json;
-    struct stun_reach reach = {.omits_private = caller_is_public(&call->caller) &&
-                                                address_is_public(&call->caller.from)};
+    struct stun_reach reach = {.omits_private =
+                                   caller_is_public(caller) && address_is_public(&caller->from)};
 
-    if (!api_can_list(api, call->exchange))
+    if (!api_can_list(api, exchange))
         return;
     api_json_begin(api, &json);
     writer_put_array(&json, "ice_servers");
     put_own_stun(api, &json, &reach);
     bool is_cut = put_stun_peers(api, &json, &reach);
-    const char *why_none = put_turn_peers(api, &call->caller, &json, &is_cut);
+    const char *why_none = put_turn_peers(api, caller, &json, &is_cut);
     writer_array_close(&json);
     if (why_none == NULL)
         writer_put_number(&json, "expires_in", ICE_CREDENTIALS_S);
     else
         writer_put_string(&json, "no_turn_because", why_none);
     api_json_end(&json);
-    const char *warning = stun_warn(api, http_request_client(call->request), &reach);
-    api_answer_scratch(api, call->exchange,
+    const char *warning = stun_warn(api, client, &reach);
+    api_answer_scratch(api, exchange,
                        (struct api_answer){.status = 200, .is_cut = is_cut, .headers = warning});
+}
+
+void api_v1_ice(struct api *api, const struct api_call *call)
+{
+    ice_respond(api, call->exchange, &call->caller, http_request_client(call->request));
 }

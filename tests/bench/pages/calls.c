@@ -141,7 +141,7 @@ static void create(struct page *page, struct signal signal)
     }
     if (page->has_ice_servers)
         timer_set(&call->step, REFRESH_MS);
-    requests_add(page, REQUEST_ICE);
+    websocket_request_ice(page);
 }
 
 void calls_start(struct page *page, unsigned callee)

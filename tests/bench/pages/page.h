@@ -91,7 +91,7 @@ struct websocket {
     struct timer timer;
     unsigned page_count, last_id;
     double round_trip_ms, heartbeat_at_ms;
-    bool is_registered, accepts_reports;
+    bool is_registered, accepts_reports, is_crowded, awaits_ice;
 };
 
 struct page {
@@ -153,6 +153,8 @@ void opening_destroy(struct page *page);
 void websocket_request_upgrade(struct connection *connection);
 void websocket_start(struct page *page, struct connection *connection, double handshake_ms);
 void websocket_send(struct page *page, const char *format, ...) PRINTF(2);
+/* Requests the ICE servers over the WebSocket of a crowded node, and otherwise over HTTP. */
+void websocket_request_ice(struct page *page);
 void websocket_close(struct page *page, int code);
 /* Returns what follows the first `prefix` in the text, or "". */
 const char *text_after(const char *text, const char *prefix);

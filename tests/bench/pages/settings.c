@@ -14,7 +14,7 @@
     "  --server aurora|peerjs  the kind of server, and so of client\n"                        \
     "  --tls                   use TLS, without verifying the certificate\n"                  \
     "  --host NAME             the name in requests and handshakes\n"                         \
-    "  --max-keepalive-ms N    the client's option maxKeepaliveMs (default: 8000)\n"          \
+    "  --max-keepalive-ms N    the client's option maxKeepaliveMs (default: 10000)\n"         \
     "  --source IP             the first of the pages' own addresses\n"                       \
     "  --sources N             how many such addresses there are (default: 131000)\n"         \
     "  --shared FILE           a new file through which several processes know their pages\n" \
@@ -24,7 +24,7 @@
     "  --constants             print the constants taken from the client, and exit\n"
 
 struct settings settings = {
-    .host = "discovery.example.net", .max_keepalive_ms = 8000, .source_count = 131000};
+    .host = "discovery.example.net", .max_keepalive_ms = 10000, .source_count = 131000};
 
 static unsigned parse_number(const char *name, const char *text, unsigned least, unsigned most)
 {

@@ -86,6 +86,24 @@ void websocket_close(struct page *page, int code)
     w->is_registered = false;
 }
 
+void websocket_request_ice(struct page *page)
+{
+    struct websocket *w = &page->websocket;
+    if (!w->is_registered || !w->is_crowded) {
+        requests_add(page, REQUEST_ICE);
+    } else if (!w->awaits_ice) {
+        w->awaits_ice = true;
+        websocket_send(page, "{\"type\":\"ice\",\"id\":\"%u\"}", ++w->last_id);
+    }
+}
+
+static void give_up_ice(struct page *page)
+{
+    if (page->websocket.awaits_ice)
+        requests_add(page, REQUEST_ICE);
+    page->websocket.awaits_ice = false;
+}
+
 /* --- Heartbeats, and the loss of the WebSocket --- */
 
 static double keepalive_ms(const struct websocket *w)
@@ -105,6 +123,7 @@ static void lose(struct page *page, int cause)
         opening_note_crowd(page, w->page_count, cause == CLOSE_RESTART ? SPREAD_MAX_MS : spread_ms);
         endpoints_note_failure(&page->order, endpoint, is_silent ? QUIET_MS : 0);
     }
+    give_up_ice(page);
     if (!was_registered) {
         opening_back_off(page, 1);
         return;
@@ -133,7 +152,8 @@ static void on_silence(void *owner)
         timer_set(&w->timer, keepalive_ms(w));
         return;
     }
-    websocket_send(page, "{\"type\":\"heartbeat\"}");
+    bool is_sparing = w->is_crowded && settings.max_keepalive_ms > QUIET_MS;
+    websocket_send(page, "{\"type\":\"%s\"}", is_sparing ? "keepalive" : "heartbeat");
     w->heartbeat_at_ms = now_ms;
     timer_set(&w->timer, crowd_response_ms(w->page_count, w->round_trip_ms));
     calls_end_abandoned(page);
@@ -149,7 +169,9 @@ static void on_error(struct page *page, const char *message)
         return;
     }
     report_problem("message", status);
-    if (strstr(message, "\"of\":\"register\""))
+    if (strstr(message, "\"of\":\"ice\""))
+        give_up_ice(page);
+    else if (strstr(message, "\"of\":\"register\""))
         lose(page, is_node_fault(status) ? CLOSE_NORMAL : LOST_LEASE);
     else if (page->websocket.is_registered && (status == 404 || status == 403))
         lose(page, LOST_LEASE);
@@ -160,9 +182,12 @@ static void on_message(struct page *page, const char *message)
 {
     struct websocket *w = &page->websocket;
     bool is_registration = HAS_TYPE(message, "registered") || HAS_TYPE(message, "OPEN");
-    bool is_renewal = HAS_TYPE(message, "renewed"), is_error = HAS_TYPE(message, "error");
-    if (is_registration || is_renewal || (is_error && strstr(message, "\"of\":\"heartbeat\"")))
+    bool is_renewal = HAS_TYPE(message, "renewed") || HAS_TYPE(message, "alive");
+    bool is_error = HAS_TYPE(message, "error");
+    if (is_registration || is_renewal || (is_error && strstr(message, "\"of\":\"heartbeat\""))) {
         w->page_count = number_after(message, "\"pages\":");
+        w->is_crowded = w->page_count > 0;
+    }
     if (w->heartbeat_at_ms > 0)
         w->round_trip_ms = now_ms - w->heartbeat_at_ms;
     w->heartbeat_at_ms = 0;
@@ -177,6 +202,9 @@ static void on_message(struct page *page, const char *message)
         on_error(page, message);
     } else if (HAS_TYPE(message, "sent")) {
         calls_on_receipt(page, number_after(message, "\"id\":\""), 200);
+    } else if (HAS_TYPE(message, "ice")) {
+        w->awaits_ice = false;
+        calls_on_ice_response(page, 200);
     } else if (!is_renewal) {
         calls_on_signal(page, message);
     }
@@ -227,6 +255,7 @@ void websocket_start(struct page *page, struct connection *c, double handshake_m
     w->timer = (struct timer){.run = on_silence, .owner = page};
     w->round_trip_ms = handshake_ms;
     w->heartbeat_at_ms = 0;
+    w->is_crowded = false;
     c->on_input = on_input;
     c->on_lost = on_lost;
     timer_set(&w->timer, keepalive_ms(w));

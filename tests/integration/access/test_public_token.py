@@ -31,7 +31,7 @@ OPEN_ROUTES = {
     "GET /v1/connect",
 }
 OPEN_MESSAGES = {
-    *("register", "heartbeat", "goodbye", "watch", "unwatch", "call"),
+    *("register", "heartbeat", "goodbye", "watch", "unwatch", "call", "keepalive", "ice"),
     *("send", "confirm", "reject", "join", "leave"),
 }
 SIGNALLING = {"GET /peerjs", "GET /y-webrtc", "GET /tracker"}

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A node with more than 250 pages tells them their number, and sends them away gradually."""
+"""A node with more than 250 pages tells them their number, has cheaper requests for them, and sends
+them away gradually."""
 
 import asyncio
 import json
@@ -7,6 +8,9 @@ import time
 
 import pytest
 import websockets
+
+from harness import wait_until
+from visitor_site import Site
 
 CROWD = 250
 PACE_S = 0.002
@@ -34,8 +38,10 @@ async def page_counts(connection, peer_id):
         await request(connection, "join", group="room"),
         await request(connection, "register", peer_id=peer_id, port=0, archetypes=["browser"]),
         await request(connection, "heartbeat"),
+        await request(connection, "keepalive"),
     ]
-    assert [one["type"] for one in responses] == ["error", "joined", "registered", "renewed"]
+    types = [one["type"] for one in responses]
+    assert types == ["error", "joined", "registered", "renewed", "alive"]
     return {one.get("pages") for one in responses}
 
 
@@ -68,3 +74,16 @@ async def test_a_stopping_node_paces_its_pages_but_not_its_programs(node):
     assert max(pages_s) >= 0.95 * PACE_S * (len(pages) - CROWD)
     assert sum(page_s < program_s for page_s in pages_s) < len(pages) - 20
     assert node.process.wait(30) == 0
+
+
+async def test_ice_has_the_fields_and_the_permission_of_the_route(cluster):
+    async with Site(cluster, "--service", "stun 192.0.2.1:3478 check=none") as site:
+        visitor = site.visitor("198.51.100.1")
+        wait_until(lambda: "stun:" in visitor.request("GET", "/v1/ice").text, 30, "it is listed")
+        expected = visitor.request("GET", "/v1/ice").json()
+        response = await (await visitor.connect()).request("ice", id="7")
+        assert response == {"type": "ice", "id": "7", **expected}
+
+        silent = site.visitor("198.51.100.2", site.token("public", "register:browser/visitor-*"))
+        assert silent.request("GET", "/v1/ice").status_code == 403
+        assert await (await silent.connect()).status("ice") == 403

@@ -6,6 +6,7 @@ close, the caller first."""
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import json
 import math
@@ -13,11 +14,13 @@ import os
 import re
 import signal
 import subprocess
+import threading
 import urllib.parse
 from pathlib import Path
 from typing import Any, Callable, Iterator
 
 import pytest
+import websockets
 
 import harness
 import manual
@@ -41,6 +44,7 @@ INTERVAL_TOLERANCE = 0.15
 # The client repeats an unanswered offer after 1.5 s or more, which a busy machine can cause.
 REPEAT_MIN_S = 1.0
 RUNS_MAX = 3
+CROWD = 251
 PEER_ID = r"visitor-[\da-f-]{36}"
 VARYING_FIELDS = {"peer_id", "lease_token", "id", "to", "session", "sdp", "connect_ms"}
 # Shows the pages that the file `pages` lists, each in a frame.
@@ -73,10 +77,34 @@ def source_constant(file: str, prefix: str) -> float:
     return math.prod(float(factor) for factor in match[1].split("*"))
 
 
-@pytest.fixture
-def site(own_network: None, cluster: Cluster, tmp_path: Path) -> Iterator[None]:  # noqa: F811
-    """Starts a site in the test's own network. Its TURN server is only listed: direct calls do not
-    use it."""
+@contextlib.contextmanager
+def idle_pages(url: str, count: int) -> Iterator[None]:
+    """Keeps WebSockets without peers open, and responds to their pings in another thread."""
+
+    async def connect() -> list[Any]:
+        return [await websockets.connect(url, origin="https://example.net", ping_interval=None)
+                for _ in range(count)]
+
+    async def close() -> None:
+        await asyncio.gather(*(each.close() for each in connections))
+
+    with contextlib.closing(asyncio.new_event_loop()) as loop:
+        connections = loop.run_until_complete(connect())
+        thread = threading.Thread(target=loop.run_forever)
+        thread.start()
+        try:
+            yield
+        finally:
+            loop.call_soon_threadsafe(loop.stop)
+            thread.join()
+            loop.run_until_complete(close())
+
+
+@pytest.fixture(params=[False, True], ids=["small", "crowded"])
+def keepalive(request: pytest.FixtureRequest, own_network: None, cluster: Cluster,  # noqa: F811
+              tmp_path: Path) -> Iterator[str]:
+    """Starts a site in the test's own network, and yields the type of message with which its pages
+    test their connections. Its TURN server is only listed: direct calls do not use it."""
     # Chromium gathers ICE candidates only on the interface of the default route.
     for command in ("link add lan up type veth peer name other", "link set other up",
                     f"address add {LAN_ADDRESS}/24 dev lan", "route add default dev lan"):
@@ -91,7 +119,11 @@ def site(own_network: None, cluster: Cluster, tmp_path: Path) -> Iterator[None]:
     config = plain_haproxy(tmp_path, "%s:%d" % PROXY, node.http, token)
     with contextlib.ExitStack() as made:
         start_haproxy(made, tmp_path / "haproxy.cfg", config, PROXY[1])
-        yield
+        if request.param:
+            admin = harness.aurora("token", "new", "--data", node.data, "--can=admin")
+            made.enter_context(idle_pages(f"ws://{node.http}/v1/connect?access_token={admin}",
+                                          CROWD))
+        yield "keepalive" if request.param else "heartbeat"
 
 
 @contextlib.contextmanager
@@ -141,16 +173,16 @@ def generated_pages(folder: Path) -> Iterator[Show]:
         yield show
 
 
-def idle_times_s(page: Recorder) -> list[float]:
+def idle_times_s(page: Recorder, keepalive: str) -> list[float]:
     """Returns the time from each response to a heartbeat until the next heartbeat, if nothing else
     arrived. A busy machine can make these longer, but not shorter."""
     relevant = [each for each in page.messages
-                if not each.is_from_page or each.fields["type"] == "heartbeat"]
+                if not each.is_from_page or each.fields["type"] == keepalive]
     return [after.time - before.time for before, after in zip(relevant, relevant[1:])
-            if (before.fields["type"], after.fields["type"]) == ("renewed", "heartbeat")]
+            if before.fields["type"] in ("renewed", "alive") and after.fields["type"] == keepalive]
 
 
-def run_scenario(show: Show) -> list[Recorder]:
+def run_scenario(show: Show, keepalive: str) -> list[Recorder]:
     """Returns the records of the called page and the caller."""
 
     def wait(condition: Callable[[], object], what: str) -> None:
@@ -159,11 +191,12 @@ def run_scenario(show: Show) -> list[Recorder]:
     with recording(PROXY) as callee, recording(PROXY) as caller:
         show([callee])
         # After a heartbeat, the page has got its empty sample, and will call nobody.
-        wait(lambda: callee.sent("heartbeat") and any("/discover" in x for x in callee.requests),
+        wait(lambda: callee.sent(keepalive) and any("/discover" in x for x in callee.requests),
              "the first page has registered")
         show([callee, caller])
         wait(lambda: caller.sent("call"), "the call is reported")
-        wait(lambda: idle_times_s(caller) and idle_times_s(callee), "both pages are idle")
+        wait(lambda: all(idle_times_s(page, keepalive) for page in (caller, callee)),
+             "both pages are idle")
         signal_count = len(callee.sent("send"))
         show([callee])
         wait(lambda: caller.sent("close"), "the caller has closed")
@@ -194,12 +227,12 @@ def messages_of(page: Recorder) -> list[Message]:
     kept = []
     last_sent_at: dict[str, float] = {}
     for each in page.messages:
-        if each.is_from_page and each.fields["type"] != "heartbeat":
+        if each.is_from_page and each.fields["type"] not in ("heartbeat", "keepalive"):
             content = json.dumps(each.fields.get("data", each.fields))
             if each.time - last_sent_at.get(content, each.time) < REPEAT_MIN_S:
                 kept.append(each)
             last_sent_at[content] = each.time
-    return kept + page.sent("heartbeat")[:1]
+    return kept + page.sent("heartbeat")[:1] + page.sent("keepalive")[:1]
 
 
 def assert_same_traffic(real: Recorder, generated: Recorder) -> None:
@@ -211,20 +244,20 @@ def assert_same_traffic(real: Recorder, generated: Recorder) -> None:
                                                            rel=SIZE_TOLERANCE)
 
 
-@pytest.mark.usefixtures("site")
-def test_the_generator_sends_what_the_guides_page_sends(tmp_path: Path) -> None:
+def test_the_generator_sends_what_the_guides_page_sends(tmp_path: Path, keepalive: str) -> None:
     """A stall of the machine can delay a heartbeat, or make a page reconnect, so the scenario may
     be repeated. A real difference shows in every run."""
     for run in range(1, RUNS_MAX + 1):
         with real_pages(tmp_path / f"real-{run}") as show:
-            real = run_scenario(show)
+            real = run_scenario(show, keepalive)
         with generated_pages(tmp_path / f"generated-{run}") as show:
-            generated = run_scenario(show)
+            generated = run_scenario(show, keepalive)
         try:
             for pair in zip(real, generated):
                 assert_same_traffic(*pair)
-            expected_s, actual_s = (min(idle_times_s(callee) + idle_times_s(caller))
-                                    for callee, caller in (real, generated))
+            expected_s, actual_s = (
+                min(time_s for page in records for time_s in idle_times_s(page, keepalive))
+                for records in (real, generated))
             assert actual_s == pytest.approx(expected_s, rel=INTERVAL_TOLERANCE)
             return
         except AssertionError as error:
@@ -234,7 +267,7 @@ def test_the_generator_sends_what_the_guides_page_sends(tmp_path: Path) -> None:
 
 
 def test_the_generator_has_the_clients_timing_rules() -> None:
-    """The scenario has neither a crowd nor a failure, so this compares their rules directly."""
+    """The scenario has no large crowd and no failure, so this compares their rules directly."""
     rules = json.loads(harness.run(GENERATOR, "--constants"))
     calls = [key for key in rules if key.endswith(")")]
     script = (f"import * as crowd from '{(CLIENT / 'crowd.js').as_uri()}';"

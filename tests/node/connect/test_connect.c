@@ -70,8 +70,8 @@ Test(connect, an_unknown_type_is_named_and_the_connection_lives_on)
     cr_assert(answers_with(
         "{\"type\":\"da\\\"nce\"}", "text {\"type\":\"error\",\"status\":400,",
         "type: \\\"da\\\"nce\\\" is unknown; the valid types are register, heartbeat, watch, "
-        "unwatch, goodbye, call, ask, continue, cancel, work, result, moving, join, leave, "
-        "publish, send, confirm, reject"));
+        "unwatch, goodbye, call, keepalive, ice, ask, continue, cancel, work, result, moving, "
+        "join, leave, publish, send, confirm, reject"));
     cr_assert(answers_with("{}", "text {\"type\":\"error\"", "type: missing"));
     cr_assert(answers_with("{\"type\":7}", "text {\"type\":\"error\"", "type: must be a string"));
     cr_assert(answers_with("{\"type\":\"watch\",\"type\":\"goodbye\"}", "text {\"type\":\"error\"",
@@ -160,6 +160,21 @@ Test(connect, the_client_is_told_how_long_its_lease_is)
     cr_assert(answers_with(REGISTER ",\"ttl_seconds\":30}", "text {\"type\":\"registered\"", ""));
     cr_assert(is_told_within(12000, "text {\"type\":\"renewed\""));
     cr_assert(strstr(lines, "\"ttl_expires\":\"") != NULL);
+}
+
+/* The node would ping after 11 s of silence. */
+Test(connect, keepalives_replace_pings_and_renew_the_lease_after_half_of_its_ttl)
+{
+    cr_assert(answers_with("{\"type\":\"keepalive\"}", "text {\"type\":\"alive\"}", ""));
+    cr_assert(answers_with(REGISTER ",\"ttl_seconds\":55,\"ends_with_connection\":true}",
+                           "text {\"type\":\"registered\"", ""));
+    for (int i = 1; i <= 9; i++) {
+        cr_assert_not(is_told_within(10000, "\n"), "%s", lines);
+        cr_assert(answers_with("{\"type\":\"keepalive\",\"id\":\"k\"}",
+                               i % 3 ? "text {\"type\":\"alive\"" : "text {\"type\":\"renewed\"",
+                               "\"id\":\"k\""));
+        cr_assert(is_listed("p"));
+    }
 }
 
 Test(connect, a_client_may_renew_its_lease_at_any_time)
