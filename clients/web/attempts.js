@@ -28,10 +28,6 @@ export class Attempts {
     this.#open = open;
   }
 
-  get isPending() {
-    return this.#pending.size > 0;
-  }
-
   get hasSocket() {
     return this.#opened?.isOpen ?? false;
   }

@@ -15,8 +15,9 @@ const KEEPALIVE_MS_PER_PAGE = 8;
 /* About the CPU time that a small server needs for a TLS handshake and a registration. */
 const SPREAD_MS_PER_PAGE = 2;
 const SPREAD_MAX_MS = 8000;
+const SPREAD_BACKOFF_MAX_MS = 60000;
 /** How long an attempt to open a WebSocket may take. */
-export const ATTEMPT_MS = 20000;
+export const ATTEMPT_MS = 30000;
 
 /** Returns the option `maxKeepaliveMs`, or its default. @param {any} value */
 export function maxKeepaliveOf(value) {
@@ -42,9 +43,12 @@ export const keepaliveMs = (pageCount, maxKeepaliveMs) =>
 export const responseMs = (pageCount, roundTripMs) =>
   Math.max(QUIET_MS, pageCount > 0 ? Math.min(2 * roundTripMs, ATTEMPT_MS) : 0);
 
-/** Returns the period over which the pages of a failed node spread their reconnections.
+/** Returns the period over which the pages of a failed node spread their reconnections. It doubles
+ * with each timeout, until it is long enough for the hosts.
  * @param {number} pageCount */
-export const spreadMs = (pageCount) => Math.min(SPREAD_MAX_MS, SPREAD_MS_PER_PAGE * pageCount);
+export const spreadMs = (pageCount, timeoutCount = 0) => Math.min(
+  SPREAD_BACKOFF_MAX_MS,
+  Math.min(SPREAD_MAX_MS, SPREAD_MS_PER_PAGE * pageCount) * 2 ** Math.min(timeoutCount, 8));
 
 /** Returns how long the handshakes of that many pages can keep a host busy.
  * @param {number} pageCount */

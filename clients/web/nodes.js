@@ -67,6 +67,7 @@ export class Nodes extends Emitter {
     (name, event) => this.emit(name, event)));
   #pageCount = 0; /* the crowd of the last WebSocket that failed, until another one is open */
   #spreadMs = 0; /* the next attempt to open a WebSocket starts at a random time within this */
+  #timeoutCount = 0; /* how often in a row opening a WebSocket has ended in a timeout */
   #refusals = 0;
   #refusedUntil = 0;
   #hasTimedOut = false; /* the last attempt to open a WebSocket got no response from some node */
@@ -277,9 +278,8 @@ export class Nodes extends Emitter {
       : spreadMs(pageCount) - (error.code === 'timeout' ? keepaliveMs : 0);
   }
 
-  /* Opens a WebSocket, or returns null. A page from a crowd waits for a pending handshake for as
-   * long as the crowd can explain the delay, because falling back to HTTP would add more. Only a
-   * page lets an attempt continue after that: it would keep a program from exiting. */
+  /* Opens a WebSocket, or returns null. Only a page lets a slow attempt continue after that: it
+   * would keep a program from exiting. */
   async #opened() {
     const { signal } = this.options;
     if (this.tokenFile) await this.tokenFile.read();
@@ -287,13 +287,11 @@ export class Nodes extends Emitter {
     if (!this.mayOpen) return null;
     if (this.#spreadMs > 0 && !this.#attempts.hasSocket)
       await pause(Math.random() * this.#spreadMs, signal);
-    const until = Date.now() + queueMs(this.#pageCount);
-    let socket;
-    do socket = await this.#tryNodes();
-    while (!socket && this.#attempts.isPending && Date.now() < until && !signal.aborted);
+    const socket = await this.#tryNodes();
     if (!isPage) this.#attempts.cancel();
     if (socket) this.#pageCount = 0;
-    this.#spreadMs = spreadMs(this.#pageCount);
+    this.#timeoutCount = this.#hasTimedOut && !socket ? this.#timeoutCount + 1 : 0;
+    this.#spreadMs = spreadMs(this.#pageCount, this.#timeoutCount);
     if (!socket) return null;
     this.#refusals = this.#refusedUntil = 0;
     this.#hasRetried = false;
@@ -306,10 +304,12 @@ export class Nodes extends Emitter {
 
   /* Returns the first WebSocket that opens. Marks the nodes that refused or were slow as failed.
    * But if every node refuses quickly, marks none: a proxy may be blocking WebSockets, and plain
-   * HTTP may still work. */
+   * HTTP may still work. A page from a crowd waits for as long as the crowd can explain the delay,
+   * because each further attempt or request would add a handshake. */
   async #tryNodes() {
-    const timeoutMs = Math.min(SOCKET_TIMEOUT_MS, this.options.timeoutMs);
-    const until = Date.now() + OPENING_MS;
+    const crowdMs = queueMs(this.#pageCount);
+    const timeoutMs = Math.max(Math.min(SOCKET_TIMEOUT_MS, this.options.timeoutMs), crowdMs);
+    const until = Date.now() + Math.max(OPENING_MS, 1.5 * crowdMs);
     const passed = [];
     for await (const endpoint of this.#candidates()) {
       if (this.options.signal.aborted || (passed.length > 0 && Date.now() >= until)) break;

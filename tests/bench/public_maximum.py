@@ -41,7 +41,10 @@ def shortage(crowd: Crowd, usage: Usage) -> str:
 def step(crowd: Crowd, pages: int) -> tuple[Usage, str]:
     """Adds pages, and lets all of them come and go for a while. Also returns what has run out."""
     began_s = time.monotonic()
+    crowd.set_rates()
+    arrival = Usage(crowd)
     is_complete = crowd.grow(pages)
+    arrival.stop()
     crowd.set_rates(has_visits=True)
     usage = Usage(crowd)
     crowd.wait(f"holding {crowd.size:,} pages", max(HOLD_S, crowd.keepalive_s()))
@@ -50,7 +53,7 @@ def step(crowd: Crowd, pages: int) -> tuple[Usage, str]:
     if troubles := crowd.troubles(began_s):
         progress(f"{crowd.size:,} pages: {troubles}")
     if not limit and (not is_complete or crowd.since(began_s, "drop") or crowd.calls(began_s)[0]):
-        limit = "failures of an unknown cause"
+        limit = shortage(crowd, arrival) or "failures of an unknown cause"
     return usage, limit
 
 

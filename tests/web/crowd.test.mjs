@@ -293,6 +293,38 @@ simulated('an overloaded host does each handshake once, and gets no other load',
   assert(pages.every(({ fallbackCount }) => fallbackCount === 0));
 });
 
+simulated('a crowd does not repeat its handshakes at the other slow hosts', async (open) => {
+  const all = [0, 1, 2].map(() => new Host({ pageCount: 4000 }));
+  const pages = await open(100, all);
+  await advance(100);
+  for (const host of all) host.handshakeMs = 120;
+  all[0].closeAll(1012);
+  assert(await untilAllAt(pages, all[1]) <= 12100);
+  assert.deepEqual(all.map(({ handshakeTimes }) => handshakeTimes.length), [100, 100, 0]);
+});
+
+simulated('an overload ends even if the crowd is far too large for its host', async (open) => {
+  const host = new Host({ pageCount: 2000 });
+  const pages = await open(200, [host]);
+  await advance(100);
+  host.handshakeMs = 200;
+  host.closeAll(1006);
+  assert(await untilAllAt(pages, host, 200000) < 200000);
+});
+
+simulated('timeouts spread a crowd further, up to a minute', async (open) => {
+  const host = new Host({ pageCount: 2000 });
+  const pages = await open(100, [host]);
+  await advance(100);
+  host.isDead = true;
+  host.closeAll(1006);
+  await advance(200000);
+  host.isDead = false;
+  for (const page of pages) page.nodes.retried();
+  const ms = await untilAllAt(pages, host, 200000);
+  assert(ms > 30000 && ms <= 61000, `${ms} ms`);
+});
+
 simulated('a stuck handshake delays a page only if its crowd could be the cause', async (open) => {
   const host = new Host({ pageCount: 400 });
   const [page] = await open(1, [host]);
@@ -302,7 +334,7 @@ simulated('a stuck handshake delays a page only if its crowd could be the cause'
   assert(await advance(30000, () => page.fallbackCount > 0) <= 3900);
   host.isDead = false;
   page.nodes.retried();
-  assert(await untilAllAt([page], host) <= 1400);
+  assert(await untilAllAt([page], host) <= 2200);
 });
 
 simulated('a slow handshake buys time for the first response', async (open) => {
@@ -357,7 +389,7 @@ simulated('a newcomer falls back to HTTP on time, and takes the late WebSocket',
   assert.equal((await nodes.socketFor('peer')).endpoint, host.url);
   assert.equal(host.handshakeTimes.length, 1);
   assert(nodes.mayOpen);
-  await advance(30000);
+  await advance(40000);
   assert.equal(host.sockets.size, 1);
   nodes.close();
 });
@@ -383,6 +415,6 @@ for (const isClosed of [false, true])
     if (isClosed) nodes.close();
     await advance(1000);
     assert.equal(host.sockets.size, isClosed ? 0 : 1);
-    await advance(20000);
+    await advance(30000);
     assert.equal(host.sockets.size, 0);
   });

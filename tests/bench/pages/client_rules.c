@@ -20,14 +20,15 @@ double crowd_response_ms(unsigned page_count, double round_trip_ms)
     return fmax(QUIET_MS, page_count > 0 ? fmin(2 * round_trip_ms, ATTEMPT_MS) : 0);
 }
 
-double crowd_spread_ms(unsigned page_count)
+double crowd_spread_ms(unsigned page_count, unsigned timeout_count)
 {
-    return fmin(SPREAD_MAX_MS, SPREAD_MS_PER_PAGE * page_count);
+    double first_ms = fmin(SPREAD_MAX_MS, SPREAD_MS_PER_PAGE * page_count);
+    return fmin(SPREAD_BACKOFF_MAX_MS, first_ms * pow(2, fmin(timeout_count, 8)));
 }
 
 double crowd_queue_ms(unsigned page_count)
 {
-    return 2 * crowd_spread_ms(page_count);
+    return 2 * crowd_spread_ms(page_count, 0);
 }
 
 static void print_calls(unsigned count, unsigned ms)
@@ -42,7 +43,9 @@ void client_rules_print(void)
                           times_ms[] = {500, 2500, 8000, 15000};
     printf("{");
     for (size_t i = 0; i < sizeof counts / sizeof *counts; i++) {
-        printf("\"crowd.js spreadMs(%u)\":%g,", counts[i], crowd_spread_ms(counts[i]));
+        for (unsigned k = 0; k < 10; k += 3)
+            printf("\"crowd.js spreadMs(%u, %u)\":%g,", counts[i], k,
+                   crowd_spread_ms(counts[i], k));
         printf("\"crowd.js queueMs(%u)\":%g,", counts[i], crowd_queue_ms(counts[i]));
         for (size_t k = 0; k < sizeof times_ms / sizeof *times_ms; k++)
             print_calls(counts[i], times_ms[k]);

@@ -10,7 +10,8 @@
     X("crowd.js", KEEPALIVE_MS_PER_PAGE, 8) \
     X("crowd.js", SPREAD_MS_PER_PAGE, 2) \
     X("crowd.js", SPREAD_MAX_MS, 8000) \
-    X("crowd.js", ATTEMPT_MS, 20000) \
+    X("crowd.js", SPREAD_BACKOFF_MAX_MS, 60000) \
+    X("crowd.js", ATTEMPT_MS, 30000) \
     X("nodes.js", SOCKET_TIMEOUT_MS, 3000) \
     X("nodes.js", OPENING_MS, 5000) \
     X("nodes.js", REFUSED_MIN_MS, 5000) \
@@ -41,7 +42,7 @@ enum { CLIENT_RULES(AS_ENUMERATOR) };
 unsigned crowd_ttl_seconds(unsigned max_keepalive_ms);
 double crowd_keepalive_ms(unsigned page_count, unsigned max_keepalive_ms);
 double crowd_response_ms(unsigned page_count, double round_trip_ms);
-double crowd_spread_ms(unsigned page_count);
+double crowd_spread_ms(unsigned page_count, unsigned timeout_count);
 double crowd_queue_ms(unsigned page_count);
 
 /* Prints a JSON object. Each key is a file of the client, and a constant or a call in it. */

@@ -27,12 +27,14 @@ static bool is_pending(const struct opening *o, int endpoint)
     return o->attempts[endpoint].timer.position && &o->attempts[endpoint] != o->opened;
 }
 
-static bool is_any_pending(const struct opening *o)
+static double timeout_ms(const struct opening *o)
 {
-    for (int i = 0; i < settings.endpoint_count; i++)
-        if (is_pending(o, i))
-            return true;
-    return false;
+    return fmax(SOCKET_TIMEOUT_MS, crowd_queue_ms(o->page_count));
+}
+
+static bool is_round_over(const struct opening *o)
+{
+    return now_ms >= o->round_at_ms + fmax(OPENING_MS, 1.5 * crowd_queue_ms(o->page_count));
 }
 
 static void cancel_pending(struct opening *o)
@@ -50,7 +52,7 @@ static void pass_endpoint(void *owner)
     struct page *page = owner;
     struct opening *o = &page->opening;
     o->passed |= 1U << (o->awaited - o->attempts);
-    o->has_timed_out |= now_ms - o->tried_at_ms > SOCKET_TIMEOUT_MS / 2.0;
+    o->has_timed_out |= now_ms - o->tried_at_ms > timeout_ms(o) / 2;
     try_next_endpoint(page);
 }
 
@@ -171,7 +173,7 @@ void opening_back_off(struct page *page, unsigned failures)
 void opening_note_crowd(struct page *page, unsigned page_count, double already_spread_ms)
 {
     page->opening.page_count = page_count;
-    page->opening.spread_ms = crowd_spread_ms(page_count) - already_spread_ms;
+    page->opening.spread_ms = crowd_spread_ms(page_count, page->opening.timeouts) - already_spread_ms;
 }
 
 static void take_socket(struct page *page)
@@ -202,14 +204,13 @@ static void end_round(struct page *page)
     struct opening *o = &page->opening;
     o->awaited = NULL;
     timer_clear(&o->timer);
-    if (o->opened || now_ms >= o->round_at_ms + OPENING_MS)
+    if (o->opened || is_round_over(o))
         for (int i = 0; i < settings.endpoint_count; i++)
             if (o->passed & 1U << i && &o->attempts[i] != o->opened)
                 endpoints_note_failure(&page->order, i, 0);
+    o->timeouts = o->has_timed_out && !o->opened ? o->timeouts + 1 : 0;
     if (o->opened) {
         take_socket(page);
-    } else if (is_any_pending(o) && now_ms < o->began_at_ms + crowd_queue_ms(o->page_count)) {
-        continue_after(page, 0, start_round);
     } else {
         opening_note_crowd(page, o->page_count, 0);
         fall_back(page);
@@ -220,7 +221,7 @@ static void try_next_endpoint(struct page *page)
 {
     struct opening *o = &page->opening;
     int endpoint = endpoints_next(&page->order, o->passed);
-    if (o->opened || endpoint < 0 || now_ms >= o->round_at_ms + OPENING_MS) {
+    if (o->opened || endpoint < 0 || is_round_over(o)) {
         end_round(page);
         return;
     }
@@ -228,7 +229,7 @@ static void try_next_endpoint(struct page *page)
     o->tried_at_ms = now_ms;
     if (!is_pending(o, endpoint))
         start_attempt(o->awaited, endpoint);
-    continue_after(page, SOCKET_TIMEOUT_MS, pass_endpoint);
+    continue_after(page, timeout_ms(o), pass_endpoint);
 }
 
 void opening_start(struct page *page)
@@ -240,7 +241,6 @@ void opening_start(struct page *page)
         return;
     }
     double delay_ms = o->opened ? 0 : fmax(0, o->spread_ms) * drand48();
-    o->began_at_ms = now_ms + delay_ms;
     continue_after(page, delay_ms, start_round);
 }
 

@@ -81,8 +81,8 @@ struct opening {
     struct attempt attempts[ENDPOINTS_MAX];
     struct attempt *opened, *awaited;
     struct timer timer;
-    unsigned passed, page_count, failures, refusals;
-    double spread_ms, began_at_ms, round_at_ms, tried_at_ms, refused_until_ms;
+    unsigned passed, page_count, failures, refusals, timeouts;
+    double spread_ms, round_at_ms, tried_at_ms, refused_until_ms;
     bool has_timed_out, has_retried;
 };
 
