@@ -38,8 +38,8 @@ CHARTS = {
     "performance-browsers.svg": [
         Panel("Time to connect a call (s)", "Chromium and Firefox", "networks",
               r"^three hosts[:,] (direct call|symmetric NAT|no UDP|only port 443)"),
-        Panel("Node CPU by visitors (%)", "HTTP heartbeats only", "visitors",
-              r"^([\d,]+), faults: CPU"),
+        Panel("CPU per idle page (µs/s)", "Simulated pages", "public-cost",
+              "^10,000 pages, one node: CPU per idle page"),
         Panel("Transfer of 100 MB (MB/s)", "Chromium, loopback", "transfers", "100 MB"),
     ],
     "performance-consul.svg": [
