@@ -348,7 +348,7 @@ export interface ClientOptions {
   /**
    * How long the WebSocket may be idle before a page tests it, from 2000 (the default) to 15000.
    * The interval grows beyond 2 seconds only at a node with more than 250 pages. A higher limit
-   * saves the server work, but delays failovers, and raises the default TTL: 10000 gives 55 seconds.
+   * saves the server work, but delays failovers, and raises the default TTL: 10000 gives 55 s.
    */
   maxKeepaliveMs?: number;
   /**

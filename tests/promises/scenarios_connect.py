@@ -132,6 +132,8 @@ async def groups(record: Recorder, cluster: Cluster) -> None:
     await member.send("call", outcome="direct", connect_ms=812)
     await member.send("call", outcome="failed", reason="no-path")
     await member.request("call", "error, no outcome")
+    await member.request("keepalive", "alive")
+    await member.request("ice", "ice")
     await member.request("join", "error, no group", id="2")
     title = "GET /v1/groups/room"
     with await record.http(node, title, stream=True) as stream:

@@ -173,7 +173,8 @@ void opening_back_off(struct page *page, unsigned failures)
 void opening_note_crowd(struct page *page, unsigned page_count, double already_spread_ms)
 {
     page->opening.page_count = page_count;
-    page->opening.spread_ms = crowd_spread_ms(page_count, page->opening.timeouts) - already_spread_ms;
+    page->opening.spread_ms =
+        crowd_spread_ms(page_count, page->opening.timeouts) - already_spread_ms;
 }
 
 static void take_socket(struct page *page)

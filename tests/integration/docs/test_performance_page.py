@@ -40,7 +40,8 @@ def test_bars_are_proportional_to_figures_of_one_table(chart: Path) -> None:
     for panel in panels:
         widths = [float(bar.attrib["width"]) for bar in panel.findall("{*}rect")]
         figures = [str(text.text).split(" (")[0] for text in panel.findall("{*}text[@x]")]
-        assert any(all(f"| {figure} |" in table for figure in figures) for table in tables), figures
+        cells = [rf"\| {re.escape(figure)} [|(]" for figure in figures]  # a ratio may follow
+        assert any(all(re.search(cell, table) for cell in cells) for table in tables), figures
         numbers = [[*map(float, figure.replace(",", "").split(" of ")), 1] for figure in figures]
         sizes = [count / total for count, total, *_ in numbers]
         assert max(widths) > 30, "the labels leave no room for the bars"
