@@ -96,13 +96,17 @@ def tolerate_late_consent(connection: Any, received_count: Callable[[], int]) ->
     authenticated packets have arrived meanwhile."""
 
     async def request(send: Any, *arguments: Any, **options: Any) -> Any:
+        is_consent_check = options.get("retransmissions") == 0
+        if not is_consent_check:
+            return await send(*arguments, **options)
         count = received_count()
         try:
-            return await send(*arguments, **options)
-        except aioice.stun.TransactionTimeout:
-            is_consent_check = options.get("retransmissions") == 0
-            if not is_consent_check or received_count() == count:
-                raise
+            # aioice's own timeout prints a traceback if it coincides with the response.
+            check = send(*arguments, **{**options, "retransmissions": 1})
+            return await wait_for(check, aioice.stun.RETRY_RTO)
+        except asyncio.TimeoutError:
+            if received_count() == count:
+                raise aioice.stun.TransactionTimeout() from None
             return None
 
     for protocol in connection.sctp.transport.transport._connection._protocols:

@@ -9,6 +9,7 @@ import os
 import ssl
 import subprocess
 import time
+import types
 
 import pytest
 
@@ -686,3 +687,28 @@ async def test_a_page_in_a_browser_and_a_program_call_one_another(cluster, tmp_p
                 await asyncio.sleep(0.01)
             await channel.send("still here")
             assert await channel.receive() == "still here"
+
+
+async def test_a_stalled_loop_prints_no_error_of_a_consent_check():
+    """After a stall, the response and the end of its timeout are due in the same iteration."""
+    stun = pytest.importorskip("aioice.stun")
+    loop, errors, transactions = asyncio.get_running_loop(), [], asyncio.Queue()
+    loop.set_exception_handler(lambda _, context: errors.append(context))
+
+    async def request(retransmissions):
+        message = stun.Message(stun.Method.BINDING, stun.Class.REQUEST)
+        transaction = stun.Transaction(message, None, protocol, retransmissions)
+        transactions.put_nowait(transaction)
+        return await transaction.run()
+
+    protocol = types.SimpleNamespace(request=request, send_stun=lambda *_: None)
+    connection = types.SimpleNamespace(_protocols=[protocol])
+    for name in ("_connection", "transport", "transport", "sctp"):
+        connection = types.SimpleNamespace(**{name: connection})
+    call.peer_connection.tolerate_late_consent(connection, time.monotonic_ns)
+    check = asyncio.ensure_future(protocol.request(retransmissions=0))
+    response = stun.Message(stun.Method.BINDING, stun.Class.RESPONSE)
+    loop.call_soon((await transactions.get()).response_received, response, None)
+    time.sleep(stun.RETRY_RTO)  # the stall
+    await check
+    assert not errors
