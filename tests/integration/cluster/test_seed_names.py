@@ -100,6 +100,7 @@ def test_each_cause_of_a_failed_join_is_named_with_its_seed(cluster, tmp_path):
     for node, (_, seed, cause) in zip(nodes, cases):
         text = trouble_of(node)
         assert f"Seed {seed} " in text and cause in text
+        wait_until(lambda: node.said("join.failed"), 10, "the log's thread has written the line")
         assert cause in node.said("join.failed")[-1]
 
 

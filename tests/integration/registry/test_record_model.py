@@ -271,6 +271,8 @@ WEIGHTS = {
 @pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.uses_addons
 def test_records_match_the_model(cluster, seed):
+    # Another test's node may get the port of a stopped one, and the two clusters would merge.
+    cluster.options += ["--cluster", f"model-{seed}"]
     print(f"seed {seed}")
     cluster.options += FAST_TIMERS
     with contextlib.ExitStack() as stack:
