@@ -125,10 +125,10 @@ export class Socket {
   #forgetPage = whenPageIsCached(() => this.#leaveWithPage());
 
   /** Use Socket.open() instead. @internal */
-  constructor(web, endpoint, tell, { apiKey, pageCount, maxKeepaliveMs, beganAt }) {
+  constructor(web, endpoint, tell, { apiKey, pageCount, maxKeepaliveMs = QUIET_MS, beganAt }) {
     this.apiKey = apiKey;
     this.pageCount = pageCount;
-    this.#maxKeepaliveMs = maxKeepaliveMs ?? QUIET_MS;
+    this.#maxKeepaliveMs = maxKeepaliveMs;
     this.#roundTripMs = performance.now() - beganAt;
     this.#web = web;
     this.#tell = tell;
