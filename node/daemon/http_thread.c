@@ -174,26 +174,36 @@ static uint64_t pages_due(const struct http_thread *http)
     return CONNECT_CROWD_PAGES + (by_pace > by_deadline ? by_pace : by_deadline);
 }
 
+/* Ends up to `most` streams, either of pages or of all other clients. Returns their number. */
+static size_t end_streams(struct http_thread *http, bool are_pages, size_t most)
+{
+    struct http_socket *socket;
+    size_t count = 0;
+
+    LIST_FOREACH(socket, &http->server.sockets, all) {
+        if (count == most)
+            break;
+        if (!has_stream(socket) || socket->conn.was_refused ||
+            connect_is_page(socket->conn.stream) != are_pages ||
+            is_owed_letters(socket->conn.stream))
+            continue;
+        end_stream(socket);
+        count += socket->conn.was_refused;
+    }
+    return count;
+}
+
 static void connections_hand_over(struct http_thread *http)
 {
     struct http_socket *socket;
-    uint64_t due = pages_due(http);
     size_t ending = http->server.lingering_count;
+    uint64_t pages = pages_due(http) - http->sent_pages;
 
     LIST_FOREACH(socket, &http->server.sockets, all)
         ending += has_stream(socket) && socket->conn.was_refused;
-    LIST_FOREACH(socket, &http->server.sockets, all) {
-        if (ending >= HAND_OVER_AT_ONCE)
-            break;
-        if (!has_stream(socket) || socket->conn.was_refused || is_owed_letters(socket->conn.stream))
-            continue;
-        bool is_page = connect_is_page(socket->conn.stream);
-        if (is_page && http->sent_pages >= due)
-            continue;
-        end_stream(socket);
-        ending += socket->conn.was_refused;
-        http->sent_pages += is_page && socket->conn.was_refused;
-    }
+    size_t room = ending < HAND_OVER_AT_ONCE ? HAND_OVER_AT_ONCE - ending : 0;
+    room -= end_streams(http, false, room);
+    http->sent_pages += end_streams(http, true, pages < room ? (size_t)pages : room);
     loop_timer_start(&http->stop_timer, STOP_LOOK_MS);
 }
 
