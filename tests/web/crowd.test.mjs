@@ -303,6 +303,15 @@ simulated('a crowd does not repeat its handshakes at the other slow hosts', asyn
   assert.deepEqual(all.map(({ handshakeTimes }) => handshakeTimes.length), [100, 100, 0]);
 });
 
+simulated('a page from a crowd passes a dead host without falling back to HTTP', async (open) => {
+  const all = [new Host({ pageCount: 2000 }), new Host({ isDead: true }), new Host()];
+  const pages = await open(1, all);
+  await advance(100);
+  all[0].closeAll(1012);
+  assert(await untilAllAt(pages, all[2]) <= 8100);
+  assert.equal(pages[0].fallbackCount, 0);
+});
+
 simulated('an overload ends even if the crowd is far too large for its host', async (open) => {
   const host = new Host({ pageCount: 2000 });
   const pages = await open(200, [host]);
