@@ -205,11 +205,11 @@ export class DiscoveryClient extends Working {
     this.socket?.send(peerId, data).catch(() => {});
   }
 
-  /* At a crowded node, uses the WebSocket, because a request usually needs a TLS handshake. */
+  /* Uses the WebSocket if it may, because an HTTP request usually needs a TLS handshake. */
   async #fetchIceServers() {
     const socket = this.socket ?? this.nodes.ofGroups;
     try {
-      if (socket?.isCrowded) return await socket.ask('ice');
+      if (socket?.usesCheaperMessages) return await socket.ask('ice');
     } catch (error) {
       if (!isNodeFault(error)) throw error;
     }

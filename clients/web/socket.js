@@ -107,8 +107,10 @@ export class Socket {
   apiKey;
   /** The node's latest count of pages (crowd.js). Until it sends one, that of the previous node. */
   pageCount = 0;
-  /** True if this node has reported a crowd, and so also knows `keepalive` and `ice`. */
-  isCrowded = false;
+  /** True if the client sends `keepalive` and `ice`, which every node that reports a crowd knows.
+   * The program must have raised `maxKeepaliveMs`: it gets fewer `heartbeat` events, and bypasses a
+   * proxy's own response to /v1/ice. */
+  usesCheaperMessages = false;
   #maxKeepaliveMs;
   #roundTripMs; /* of the last heartbeat, or at first of the handshake */
   #heartbeatAt = 0; /* when a heartbeat was sent, until something arrives */
@@ -294,8 +296,8 @@ export class Socket {
   #understood({ type, ...said }) {
     if (typeof type !== 'string') throw faultOf(this.endpoint, 'nonsense', 'a message has no type');
     if (COUNTS_PAGES.has(type) || said.of === 'heartbeat') {
-      this.isCrowded = said.pages > 0;
-      this.pageCount = this.isCrowded ? Number(said.pages) : 0;
+      this.pageCount = said.pages > 0 ? Number(said.pages) : 0;
+      this.usesCheaperMessages = this.pageCount > 0 && this.#maxKeepaliveMs > QUIET_MS;
     }
     if (type === 'alive') return;
     if (type === 'error' && said.of === 'call') return; /* nothing depends on a report */
@@ -377,9 +379,7 @@ export class Socket {
       const heardAt = this.#heardAt;
       const timeoutMs = responseMs(this.pageCount, this.#roundTripMs);
       this.#heartbeatAt = performance.now();
-      /* `keepalive` renews the lease less often, so the program gets fewer `heartbeat` events. */
-      const isSparing = this.isCrowded && this.#maxKeepaliveMs > QUIET_MS;
-      this.#web.send(isSparing ? '{"type":"keepalive"}' : '{"type":"heartbeat"}');
+      this.#web.send(this.usesCheaperMessages ? '{"type":"keepalive"}' : '{"type":"heartbeat"}');
       const isOther = await pause(timeoutMs - MOMENT_MS, signal)
         || await pause(MOMENT_MS + this.#bytes / BYTES_PER_MS, signal);
       if (!isOther && this.#heardAt === heardAt)

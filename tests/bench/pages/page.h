@@ -91,7 +91,7 @@ struct websocket {
     struct timer timer;
     unsigned page_count, last_id;
     double round_trip_ms, heartbeat_at_ms;
-    bool is_registered, accepts_reports, is_crowded, awaits_ice;
+    bool is_registered, accepts_reports, uses_cheaper_messages, awaits_ice;
 };
 
 struct page {

@@ -89,7 +89,7 @@ void websocket_close(struct page *page, int code)
 void websocket_request_ice(struct page *page)
 {
     struct websocket *w = &page->websocket;
-    if (!w->is_registered || !w->is_crowded) {
+    if (!w->is_registered || !w->uses_cheaper_messages) {
         requests_add(page, REQUEST_ICE);
     } else if (!w->awaits_ice) {
         w->awaits_ice = true;
@@ -152,8 +152,7 @@ static void on_silence(void *owner)
         timer_set(&w->timer, keepalive_ms(w));
         return;
     }
-    bool is_sparing = w->is_crowded && settings.max_keepalive_ms > QUIET_MS;
-    websocket_send(page, "{\"type\":\"%s\"}", is_sparing ? "keepalive" : "heartbeat");
+    websocket_send(page, "{\"type\":\"%s\"}", w->uses_cheaper_messages ? "keepalive" : "heartbeat");
     w->heartbeat_at_ms = now_ms;
     timer_set(&w->timer, crowd_response_ms(w->page_count, w->round_trip_ms));
     calls_end_abandoned(page);
@@ -186,7 +185,7 @@ static void on_message(struct page *page, const char *message)
     bool is_error = HAS_TYPE(message, "error");
     if (is_registration || is_renewal || (is_error && strstr(message, "\"of\":\"heartbeat\""))) {
         w->page_count = number_after(message, "\"pages\":");
-        w->is_crowded = w->page_count > 0;
+        w->uses_cheaper_messages = w->page_count > 0 && settings.max_keepalive_ms > QUIET_MS;
     }
     if (w->heartbeat_at_ms > 0)
         w->round_trip_ms = now_ms - w->heartbeat_at_ms;
@@ -255,7 +254,7 @@ void websocket_start(struct page *page, struct connection *c, double handshake_m
     w->timer = (struct timer){.run = on_silence, .owner = page};
     w->round_trip_ms = handshake_ms;
     w->heartbeat_at_ms = 0;
-    w->is_crowded = false;
+    w->uses_cheaper_messages = false;
     c->on_input = on_input;
     c->on_lost = on_lost;
     timer_set(&w->timer, keepalive_ms(w));
