@@ -340,7 +340,8 @@ def test_every_current_javascript_test_is_recognized(runner: Any) -> None:
     web_changes = runner["web_changes"]
     for path in (ROOT / "tests/web").glob("*.test.mjs"):
         text = path.read_text(encoding="utf-8")
-        titles = re.findall(r"^ *test\w*\(\s*['\"`]", text, re.M)
+        # A wrapper that passes on its `title` is not a test itself.
+        titles = re.findall(r"^ *test\w*\(\s*['\"`](?!\$\{title\})", text, re.M)
         assert len(web_changes.tests_of(text)) == len(titles) > 0, path.name
 
 
