@@ -91,7 +91,8 @@ def start_services(stack: contextlib.ExitStack, folder: pathlib.Path, **variable
     start(sys.executable, "-m", "celery", "-A", "tasks", "-b", "memory://", "worker", "-c", "1")
     start(sys.executable, ROOT / "clients/python/examples/server.py")
     shutil.copytree(BUILD / "web", folder / "node_modules" / "aurora-p2p")
-    start("node", "--input-type=module", "-e", manual.parse(readme("web"))[0].text)
+    (service,) = [block.text for block in manual.parse(readme("web")) if block.language == "js"]
+    start("node", "--input-type=module", "-e", service)
 
 
 @pytest.mark.release_check("waits for longer than a lease")
