@@ -37,6 +37,6 @@ EXPOSE 4747/udp 4747/tcp 4748/udp 4780/tcp 4753/udp 4753/tcp 3478/udp
 HEALTHCHECK --interval=10s --timeout=5s --start-period=15s \
     CMD ["aurora", "status", "--wait", "--timeout", "3"]
 LABEL org.opencontainers.image.title="Aurora" \
-      org.opencontainers.image.description="Decentralized service discovery" \
+      org.opencontainers.image.description="WebRTC signalling and service discovery" \
       org.opencontainers.image.licenses="Apache-2.0"
 ENTRYPOINT ["aurora-node"]

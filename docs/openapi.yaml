@@ -4,7 +4,8 @@ info:
   title: Aurora
   version: 1.10.0
   description: >-
-    Aurora is a decentralized service registry. Every node serves this API from its own copy of the registry;
+    Aurora lets browsers and programs find each other, and connect directly.
+    Every node serves this API from its own copy of the registry;
     docs/develop/http.md is the guide. Every route is also available under the prefixes /dev, /staging and /prod,
     which --http-prefix can change. `x-right` is the permission that an access token needs on a node that runs with
     --access; without it, the node returns 401 or 403. Clients that exceed a rate limit get 429. The routes of
