@@ -32,7 +32,7 @@ from typing import Any, Callable, Sequence
 
 import pytest
 
-from harness import run, wait_until
+from harness import TimedOut, run, wait_until
 from pages import headless_chromium
 from releases import ROOT, TODAY, Release
 
@@ -320,8 +320,16 @@ class Channel:
         return self.peer.runtime.start("send_bytes", self.peer.id, self.index, size, cancels)
 
     def receive_bytes(self, max_bytes: int = 10**9, closes_client: bool = False) -> int:
-        """Checks the next transfer's hash, and returns its size."""
-        received = self.call("receive_bytes", max_bytes, closes_client)
+        """Checks the next transfer's hash, and returns its size. Waits while it makes progress."""
+        result = self.peer.runtime.start("receive_bytes", self.peer.id, self.index, max_bytes,
+                                         closes_client)  # fmt: skip
+        received, count = None, 0
+        while received is None:
+            try:
+                received = result()
+            except TimedOut:
+                before, count = count, self.peer.call("received_bytes")
+                assert count > before, f"{self.peer.id}: the transfer has stalled at {count} bytes"
         assert received["is_intact"]
         return int(received["size"])
 

@@ -119,10 +119,13 @@ const commands = {
     });
   },
 
+  received_bytes: (id) => peers[id].receivedBytes ?? 0,
+
   /* The next three are single commands, because a pause between their steps would hide faults. */
 
   async receive_bytes(id, index, maxBytes, closes) {
-    const { data, description } = await peers[id].channels[index].receiveBytes({ maxBytes });
+    const { data, description } = await peers[id].channels[index].receiveBytes(
+      { maxBytes, onProgress: ({ bytes }) => { peers[id].receivedBytes = bytes; } });
     if (closes) await peers[id].client.close();
     return { size: data.byteLength, is_intact: description === await digestOf(data) };
   },

@@ -41,6 +41,7 @@ class Peer:
         self._client = client
         self._channels: list[Any] = []
         self._seen: list[dict[str, Any]] = []
+        self._received_bytes = 0
         self._incoming: asyncio.Queue[int] = asyncio.Queue()
         client.on("connection", lambda channel: self._incoming.put_nowait(self._observe(channel)))
 
@@ -96,10 +97,17 @@ class Peer:
             raise AuroraLinkError("cancelled", "aborted") from None
 
     async def receive_bytes(self, index: int, max_bytes: int, closes: bool) -> dict[str, Any]:
-        data, description = await self._channels[index].receive_bytes(max_bytes=max_bytes)
+        def record(progress: Any) -> None:
+            self._received_bytes = progress.bytes
+
+        channel = self._channels[index]
+        data, description = await channel.receive_bytes(max_bytes=max_bytes, on_progress=record)
         if closes:
             await self.close()
         return {"size": len(data), "is_intact": description == hashlib.sha256(data).hexdigest()}
+
+    async def received_bytes(self) -> int:
+        return self._received_bytes
 
     async def join_room(self, name: str) -> str:
         room = await self._client.join_room(name)
