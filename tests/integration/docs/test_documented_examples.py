@@ -91,7 +91,8 @@ class Programs:
         def have_printed() -> bool:
             return all(any(re.search(one, line) for line in self.lines()) for one in patterns)
 
-        harness.wait_until(have_printed, LINE_TIMEOUT_S, (patterns, self.lines()))
+        outputs = [program.lines for program in self.all]  # these grow during the wait
+        harness.wait_until(have_printed, LINE_TIMEOUT_S, (patterns, outputs))
 
     def end(self, are_endless: bool) -> None:
         """Checks that all programs succeed. Endless ones are stopped with Ctrl-C."""
