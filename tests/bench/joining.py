@@ -14,7 +14,7 @@ import os
 import subprocess
 import time
 
-from harness import wait_until
+from harness import DEFAULT_CLUSTER, wait_until
 from measure import cpu_seconds, helper, memory_bytes, progress, slowness
 from nodes import cluster_in
 from table import row
@@ -79,6 +79,7 @@ def pause():
 
 def join(cluster, homes, is_enough=is_whole):
     """Lets a new node join. Returns (the node, the seconds it took, its CPU seconds)."""
+    cluster.name = DEFAULT_CLUSTER  # as in homes.c
     node = cluster.add(f"n{len(cluster.nodes)}", seeds=[homes.seed])
     wait_until(
         lambda: is_enough(node.status(), homes.peers) or pause(),

@@ -14,7 +14,7 @@ import time
 
 import dns.message
 
-from harness import NODE, free_port, run, secret_file, wait_until
+from harness import DEFAULT_CLUSTER, NODE, free_port, run, secret_file, wait_until
 from measure import Missing, cpu_seconds, memory_bytes, progress
 from mock_members import MockCluster
 from nodes import LASTING, cluster_in, fill
@@ -158,7 +158,7 @@ def measure(folder, path, mocks, peers):
                "--key-file", secret_file(folder / "key", mocks.key.hex()),
                "--dns", f"127.0.0.1:{dns_port}", "--orphan-grace", f"{GRACE_S}s"]  # fmt: skip
     with mocks.serving(), cluster_in(folder, options) as cluster, contextlib.ExitStack() as clients:
-        cluster.program = path
+        cluster.program, cluster.name = path, DEFAULT_CLUSTER
         node = cluster.add("real", seeds=[mocks.seed])
         clients.enter_context(running(http_client, node.http, slowest_ms["http"]))
         clients.enter_context(running(dns_client, dns_port, slowest_ms["dns"]))

@@ -13,7 +13,7 @@ from functools import partial
 
 from beside_consul import Aurora, Connection
 from beside_releases import compared, programs
-from harness import wait_until
+from harness import DEFAULT_CLUSTER, wait_until
 from measure import Missing, alone, column, in_turns
 from mock_members import SPREAD_BATCH, SPREAD_NEWS, MockCluster
 from own_network import own_loopback
@@ -114,6 +114,7 @@ def among_mocks(folder, path, seconds):
         member.register(f"{next(serials):036}", ["a"])
     with own_loopback(), mocks.serving(), cluster_in(folder, LASTING) as cluster:
         cluster.program = path
+        cluster.name = DEFAULT_CLUSTER
         node = cluster.add("real", seeds=[mocks.seed]).wait_converged(60)
         times = arrivals(dice, MOCKS_RATE, seconds)
         seen = costs(cluster, times, list(mocks.broadcasts(dice, times)))

@@ -4,6 +4,7 @@
     mocks = MockCluster(1000)
     mocks.members[0].register("web-1", ["web"])         # the node pulls this when it joins
     with own_loopback(), mocks.serving():
+        cluster.name = DEFAULT_CLUSTER
         node = cluster.add("real", seeds=[mocks.seed])
         mocks.leave(mocks.members[:500])
 

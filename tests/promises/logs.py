@@ -84,12 +84,13 @@ def endings(folder: pathlib.Path, first: Node, second: Node) -> Dict[str, str]:
     copy.mkdir()
     (copy / "identity").write_bytes((second.data / "identity").read_bytes())
     stand_for = {"TAKEN": second.gossip, "SEED": first.gossip, "COPY": str(copy)}
+    cluster = ["--cluster", first.cluster_name]
     running = {}
     for number, line in enumerate(ENDINGS):
         words = [stand_for.get(word, word) for word in line.split()]
         words = [word.replace("FILE", str(folder / "config")) for word in words]
         free = ANYWHERE if "--bind" not in words else ANYWHERE[2:]
-        running[line] = spawn(folder, f"ending{number}", [*words, *free])
+        running[line] = spawn(folder, f"ending{number}", [*words, *free, *cluster])
     return {line: str(process.wait(20)) for line, process in running.items()}
 
 
@@ -99,7 +100,8 @@ def strangers(folder: pathlib.Path, first: Node) -> str:
     seed = ["--seed", first.gossip, *ANYWHERE]
     nodes = {
         "other": spawn(folder, "other", ["--cluster", "other", *seed]),
-        "namesake": spawn(folder, "namesake", ["--name", first.name, *seed]),
+        "namesake": spawn(folder, "namesake",
+                          ["--name", first.name, "--cluster", first.cluster_name, *seed]),
     }
     heard_of = {"alone", "conflict.name", "packet.unknown_key"}
 

@@ -23,7 +23,7 @@ import websockets
 import machine
 import snapshot
 from certificates import Authority
-from harness import Cluster, Node, aurora, run, secret_file, wait_until
+from harness import DEFAULT_CLUSTER, Cluster, Node, aurora, run, secret_file, wait_until
 from mock_engine import Command, mock_engine
 from own_network import own_loopback
 
@@ -178,7 +178,7 @@ def strict_loopback(cluster: Cluster) -> Tuple[Node, Said]:
 
 def unstarted(cluster: Cluster) -> Node:
     node = Node("saved", cluster.folder, cluster.options)
-    node.program = cluster.program
+    node.program, node.cluster_name = cluster.program, cluster.name
     cluster.nodes.append(node)
     return node
 
@@ -238,7 +238,7 @@ def save(situation: Situation, program: pathlib.Path, out: pathlib.Path) -> None
     with tempfile.TemporaryDirectory() as name, own_loopback():
         folder = pathlib.Path(name)
         cluster = Cluster(folder, [*OPTIONS, "--key-file", secret_file(folder / "key", key + "\n")])
-        cluster.program = program
+        cluster.program, cluster.name = program, DEFAULT_CLUSTER
         with contextlib.closing(cluster):
             node, said = situation(cluster)
         for file in (node.data / each for each in FILES if (node.data / each).exists()):

@@ -246,7 +246,7 @@ def test_only_who_asks_in_its_own_name_gets_an_answer(
 ) -> None:
     """Replayed, foreign and malformed discovery queries get no answer. A valid query is sent last:
     the node reads packets in order, so its answer proves that the others were ignored."""
-    start(cluster, network, 0)
+    start(cluster, network, 0, "--cluster", "aurora")
     repeating, asking = strangers
     node = (ipv4(1), PORT)
     recorded = question_from(ipv4(202))
@@ -269,7 +269,7 @@ def test_repeated_questions_get_few_answers(
     cluster: Any,
     strangers: list[socket.socket],
 ) -> None:
-    start(cluster, network, 0)
+    start(cluster, network, 0, "--cluster", "aurora")
     repeating, asking = strangers
     node = (ipv4(1), PORT)
     recorded = question_from(ipv4(201))
@@ -291,7 +291,7 @@ def test_an_answer_to_another_question_leads_nowhere(
     packets in order, so contacting the second address proves that it ignored the first."""
     with listener("") as heard, contextlib.ExitStack() as stack:
         named = [stack.enter_context(listener(ipv4(number), 4747)) for number in (201, 202)]
-        start(cluster, network, 0)
+        start(cluster, network, 0, "--cluster", "aurora")
         question, node = heard.recvfrom(2048)
         for request, number in ((os.urandom(16), 201), (request_of(question), 202)):
             strangers[0].sendto(packet(ANSWER, request, ipv4(number), 4747), node)

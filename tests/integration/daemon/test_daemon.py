@@ -145,7 +145,7 @@ def test_a_copied_identity_ends_with_a_status_of_its_own(cluster, tmp_path):
     (copy / "identity").write_bytes((other.data / "identity").read_bytes())
     status, output = run(
         *["--name", "copy", "--data", str(copy), "--seed", first.gossip],
-        *["--bind", "127.0.0.1:0", "--http", "127.0.0.1:0"],
+        *["--bind", "127.0.0.1:0", "--http", "127.0.0.1:0", "--cluster", cluster.name],
     )
     assert status == 3
     assert "conflict.key_in_use" in output and other.gossip in output
@@ -160,7 +160,7 @@ def test_a_copy_of_its_own_seed_reports_the_conflict(cluster, tmp_path):
     (copy / "identity").write_bytes((first.data / "identity").read_bytes())
     status, output = run(
         *["--name", "copy", "--data", str(copy), "--seed", first.gossip],
-        *["--bind", "127.0.0.1:0", "--http", "127.0.0.1:0"],
+        *["--bind", "127.0.0.1:0", "--http", "127.0.0.1:0", "--cluster", cluster.name],
     )
     assert status == 3
     assert "conflict.key_in_use" in output and first.gossip in output

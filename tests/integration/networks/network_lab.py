@@ -39,7 +39,7 @@ class Server(Machine):
         self.start_haproxy()
         options = ["--config", str(self.files.node), "--key-file", site.key_file,
                    "--bind", self.private, "--http", f"127.0.0.1,{self.private}",
-                   "--cors-origin", "*"]  # fmt: skip
+                   "--cors-origin", "*", "--cluster", "site"]  # fmt: skip
         self.node = Node(f"host{number}", self.folder, options, [*self.prefix, *site.trusting])
         with self.entered():
             self.node.start(["10.0.0.1"] * (number > 1), wait=False)

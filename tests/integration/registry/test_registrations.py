@@ -63,7 +63,7 @@ def test_registrations_at_once_share_signatures(cluster):
     taken = statements(other, COUNT)
     assert taken == statements(home, COUNT)
     key = VerifyKey(bytes.fromhex(home.status()["id"]))
-    shared = sum(verify(statement, key, "aurora") for statement in taken)
+    shared = sum(verify(statement, key, cluster.name) for statement in taken)
     signatures = {statement[:64] for statement in taken}
     assert shared > 0
     assert len(signatures) == COUNT - shared / 2

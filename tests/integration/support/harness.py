@@ -3,13 +3,18 @@
 
 Ports are never fixed: each node binds port 0 and writes the chosen ones to DATA/ports.json. Tests
 do not sleep, but wait for a condition, with a time limit.
+
+Each cluster has its own name. A node that a test starts without this module needs `--cluster` with
+that name to join it.
 """
 
 import contextlib
 import fcntl
+import hashlib
 import json
 import os
 import pathlib
+import re
 import signal
 import socket
 import subprocess
@@ -27,6 +32,8 @@ BUILD = pathlib.Path(os.environ.get("AURORA_BUILD", "build")).resolve()
 NODE = pathlib.Path(os.environ.get("AURORA_TEST_NODE", BUILD / "aurora-node")).resolve()
 AURORA = BUILD / "aurora"
 START_TIMEOUT_S = 15
+# A node's cluster without --cluster. Saved data and mock members are signed for this name.
+DEFAULT_CLUSTER = "aurora"
 
 # Connections (from the `websockets` package) that each test aborts at its end, because closing them
 # properly may take 10 s.
@@ -126,6 +133,20 @@ def signal_twice(process):
         process.send_signal(number)
 
 
+def cluster_name_of(folder):
+    """Nodes keep contacting the address of a dead seed. If a node of another test gets that port,
+    only different names keep the two clusters from merging."""
+    return "test-" + hashlib.sha256(os.fsencode(os.path.abspath(folder))).hexdigest()[:12]
+
+
+def names_cluster(options):
+    """Returns true if these options of a node, or their configuration file, name its cluster."""
+    files = [pathlib.Path(path) for name, path in zip(options, options[1:]) if name == "--config"]
+    return "--cluster" in options or any(
+        re.search(rb"(?m)^\s*cluster\s*=", file.read_bytes()) for file in files if file.is_file()
+    )
+
+
 class Node:
     """One aurora-node: its process, folder and addresses."""
 
@@ -133,6 +154,7 @@ class Node:
         self.name = name
         self.folder = pathlib.Path(folder)
         self.data = self.folder / name
+        self.cluster_name = cluster_name_of(folder)
         self.options = list(options)
         self.prefix = list(prefix)
         self.program = NODE
@@ -155,6 +177,8 @@ class Node:
             str(self.data),
             *self.options,
         ]
+        if not names_cluster(self.options):
+            command += ["--cluster", self.cluster_name]
         if "--bind" not in self.options:
             command += ["--bind", "127.0.0.1:0"]
         if "--http" not in self.options:
@@ -308,13 +332,14 @@ class Cluster:
 
     def __init__(self, folder, options=()):
         self.folder = folder
+        self.name = cluster_name_of(folder)
         self.options = list(options)
         self.program = NODE
         self.nodes = []
 
     def add(self, name, options=(), seeds=None, wait=True, prefix=()):
         node = Node(name, self.folder, [*self.options, *options], prefix)
-        node.program = self.program
+        node.program, node.cluster_name = self.program, self.name
         chosen = seeds if seeds is not None else self.nodes[:1]
         self.nodes.append(node)
         return node.start(chosen, wait)

@@ -14,7 +14,7 @@ from typing import Any, Dict, Iterator, List
 
 import pytest
 
-from harness import Cluster, Node, own_user_name, secret_file, wait_until
+from harness import DEFAULT_CLUSTER, Cluster, Node, own_user_name, secret_file, wait_until
 from known import expectations
 
 RELEASES = pathlib.Path(__file__).resolve().parents[2] / "releases"
@@ -71,6 +71,7 @@ def node(cluster: Cluster, release: pathlib.Path, said: Said, set_clock: pathlib
     """Returns a node that is not started yet, with a copy of the release's data directory. Its
     clock shows a time just after the release stopped. That stop removed the file `running`."""
     made = Node("saved", cluster.folder, ["--join-wait", "0.1"])
+    made.cluster_name = cluster.name = DEFAULT_CLUSTER
     cluster.nodes.append(made)
     others = shutil.ignore_patterns("said.json", "running", "situations")
     shutil.copytree(release, made.data, ignore=others)

@@ -15,7 +15,7 @@ from typing import Callable, Tuple
 
 import pytest
 
-from harness import Cluster, Node, secret_file, wait_until
+from harness import DEFAULT_CLUSTER, Cluster, Node, secret_file, wait_until
 from mock_engine import Command, mock_engine
 from own_network import own_network  # noqa: F401  (a fixture)
 from test_consul_loopback import HOST, LOOPBACK, PORT, Client, fixture_external  # noqa: F401
@@ -43,6 +43,7 @@ def load(cluster: Cluster, samples: pathlib.Path, set_clock: pathlib.Path) -> Lo
         said = situations.unpack(samples / name, cluster.folder / "saved")
         key = secret_file(cluster.folder / "key", said["key"] + "\n")
         cluster.options += [*situations.OPTIONS, "--key-file", key]
+        cluster.name = DEFAULT_CLUSTER
         node = situations.unstarted(cluster)
         node.prefix = with_clock_at(said["stopped_s"] + later_s, set_clock)
         return node, said

@@ -1,0 +1,46 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The clusters that the harness starts stay apart, although they share loopback's ports."""
+
+import contextlib
+
+import pytest
+
+from harness import Cluster, Node, wait_until
+from releases import RELEASES, TODAY, program
+
+OLDEST = pytest.param(RELEASES[0], marks=pytest.mark.extended("builds an older release"))
+
+
+@pytest.mark.parametrize("release", [TODAY, OLDEST], ids=lambda release: release.version)
+def test_clusters_do_not_merge_when_a_port_is_reused(cluster, tmp_path_factory, release):
+    """A node keeps contacting its seed's address after the seed has died."""
+    cluster.program = program(release)
+    cluster.options += ["--probe-interval", "0.1", "--suspicion-min", "0.5"]
+    cluster.options += ["--rejoin-interval", "0.1"]
+    seed, survivor = cluster.start(2)
+    with contextlib.closing(Cluster(tmp_path_factory.mktemp("other"))) as other:
+        other.program = cluster.program
+        seed.freeze()  # it keeps its port until the stranger needs it
+        wait_until(lambda: survivor.members()[seed.name] == "dead", 30, "the seed is dead")
+        seed.kill()
+        stranger = other.add("stranger", ["--bind", seed.gossip])
+
+        def has_refused_packets():
+            assert list(stranger.members()) == ["stranger"]
+            return stranger.metric("aurora_drops_total") >= 10
+
+        wait_until(has_refused_packets, 30, "the survivor's packets have arrived")
+        assert "stranger" not in survivor.members()
+
+
+def test_node_that_is_made_by_hand_belongs_to_the_cluster_of_its_folder(cluster, node):
+    cluster.nodes.append(Node("own", cluster.folder).start([node]))
+    cluster.wait_all_alive()
+
+
+def test_options_and_files_can_choose_the_cluster_name(cluster, tmp_path):
+    config = tmp_path / "node.conf"
+    config.write_text("cluster = chosen\n")
+    for number, options in enumerate([["--cluster", "chosen"], ["--config", config]]):
+        node = cluster.add(f"n{number}", options)
+        assert node.status()["cluster"] == "chosen" and not node.said("config.overridden")
