@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The scenario of a public site, whose visitors share a public token."""
+"""The scenarios of a public site, whose visitors share a public token."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from recorder import TIMEOUT_S, Recorder
 from scenarios_other import admin_of
 
 LIST_MAX = 1000  # peers in a visitor's list or watch
+CROWD = 251  # pages, from which a node reports their number
 
 
 async def visitors(record: Recorder, cluster: Cluster) -> None:
@@ -50,3 +51,32 @@ async def visitors(record: Recorder, cluster: Cluster) -> None:
         await record.http(node, f"GET {path}, too large for a visitor", headers=page)
         sample = await record.http(node, f"GET {path}?archetype=crowd&sample=3", headers=page)
         assert len(sample.json()["peers"]) == 3, sample.text
+
+
+async def calls(record: Recorder, cluster: Cluster) -> None:
+    """A visitor uses a room and reports its calls, and the operator reads their counts."""
+    node = await asyncio.to_thread(cluster.add, "n0", ["--access", "all"])
+    admin = await asyncio.to_thread(admin_of, node)
+    node.session.headers.update(admin)
+    node.wait_converged()
+    wanted = {"can": ["public", "rooms"], "name": "page"}
+    made = await record.http(node, "POST /v1/tokens, for rooms", json=wanted, headers=admin)
+    visitor = await record.connect(node, f"/v1/connect?access_token={made.json()['token']}")
+    await visitor.request("join", "joined, room", group="aurora-room-1")
+    await visitor.send("call", outcome="direct", connect_ms=812)
+    await visitor.send("call", outcome="relayed", connect_ms=2500)
+    await visitor.send("call", outcome="failed", reason="no-path")
+    await visitor.request("publish", "published, room", group="aurora-room-1", data=1, id="1")
+    for path in ("/v1/status", "/v1/history"):
+        await record.http(node, f"GET {path}, with calls", headers=admin)
+
+
+async def crowd(record: Recorder, cluster: Cluster) -> None:
+    options = ["--http-connections-per-address=2000", "--cors-origin=*"]
+    node = await asyncio.to_thread(lambda: cluster.add("n0", options).wait_converged())
+    for _ in range(CROWD):
+        page = await record.connect(node, origin="https://example.net", compression=None)
+    await page.request("register", "registered, crowd", peer_id="last", port=0)
+    await page.request("heartbeat", "renewed, crowd")
+    await page.request("keepalive", "alive, crowd")
+    await page.request("join", "joined, crowd", group="room")
