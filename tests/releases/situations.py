@@ -31,7 +31,7 @@ Said = Dict[str, Any]
 Situation = Callable[[Cluster], Tuple[Node, Said]]
 
 FILES = ("identity", "epoch", "snapshot", "deletions", "orphans", "departures", "services",
-         "tokens", "revoked")  # fmt: skip
+         "tokens", "revoked", "past")  # fmt: skip
 COMPRESS_BYTES = 32768  # larger files are stored as NAME.gz
 OPTIONS = ["--join-wait", "0.1", "--trust-proxy", "none"]
 TIMEOUT_S = 30

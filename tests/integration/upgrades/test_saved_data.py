@@ -73,7 +73,7 @@ def node(cluster: Cluster, release: pathlib.Path, said: Said, set_clock: pathlib
     made = Node("saved", cluster.folder, ["--join-wait", "0.1"])
     made.cluster_name = cluster.name = DEFAULT_CLUSTER
     cluster.nodes.append(made)
-    others = shutil.ignore_patterns("said.json", "running", "situations")
+    others = shutil.ignore_patterns("said.json", "running", "situations", "public")
     shutil.copytree(release, made.data, ignore=others)
     entries = entries_of(made)
     put_entries(made, without_members(entries))

@@ -15,6 +15,7 @@ from typing import Callable, Tuple
 
 import pytest
 
+import releases
 from harness import DEFAULT_CLUSTER, Cluster, Node, secret_file, wait_until
 from mock_engine import Command, mock_engine
 from own_network import own_network  # noqa: F401  (a fixture)
@@ -24,11 +25,13 @@ from test_saved_data import (RELEASES, Said, contains, put_entries, set_clock,  
 
 import situations  # test_saved_data has added its folder to the path
 import situations_1_9
+import situations_1_10
 from journals import peer_path
 from situations import TIMEOUT_S
 
 Load = Callable[..., Tuple[Node, Said]]
 HOUR_S = 3600
+NOTE_TIMEOUT_S = 100  # two members repeat note 235 every 70 s
 
 
 @pytest.fixture(params=sorted(path.parent.name for path in RELEASES.glob("*/situations")))
@@ -248,3 +251,99 @@ def test_saved_compose_names_give_the_same_tags(load: Load, cluster: Cluster) ->
         assert [peer["metadata"] for peer in node.peers().values()] == [said["metadata"]]
         (instance,) = node.get("/v1/catalog/service/web").json()
     assert set(said["tags"]) <= set(instance["ServiceTags"])
+
+
+# --- What 1.10.0 added ---
+
+since_1_10 = pytest.mark.parametrize(
+    "samples", sorted(path.parts[-3] for path in RELEASES.glob("*/situations/own_crashes")),
+    indirect=True)  # fmt: skip
+
+
+@since_1_10
+@pytest.mark.uses_addons
+@pytest.mark.usefixtures("own_network")
+def test_saved_container_reports_are_warnings_and_no_peers(load: Load, cluster: Cluster) -> None:
+    node, said = load("container_reports")
+    node.start().wait_converged(TIMEOUT_S)
+    reader = situations_1_10.add_catalogue_reader(cluster, node, said["config"])
+    for each, released in (node, said["restarting"]), (reader, said["refused"]):
+        (problem,) = situations_1_10.wait_warnings(each, released["status"])
+        assert problem["cause"].split(":")[0] == released["cause"].split(":")[0]
+        assert sorted(each.peers()) == said["peers"]
+    assert "traefik.http.routers.shop.entrypoint" in problem["cause"]
+
+
+@since_1_10
+@pytest.mark.parametrize("minutes, is_listed", [(3, True), (6, False)])
+def test_saved_crashes_are_a_warning_for_five_minutes(
+    load: Load, minutes: int, is_listed: bool
+) -> None:
+    node, said = load("own_crashes", minutes * 60)
+    node.start().wait_converged()
+    since = [each["since"] for each in situations_1_10.warnings(node, "crashing")]
+    assert since == [said["problem"]["since"]] * is_listed
+    assert not node.said("journal.damaged")
+
+
+def check_tokens_are_listed(node: Node, said: Said) -> None:
+    response = node.get("/v1/tokens", headers={"X-Api-Key": said["tokens"]["admin"]})
+    listed = {each["id"]: each for each in response.json()["tokens"]}
+    assert all(contains(listed.get(each["id"]), each) for each in said["listed"]), listed
+
+
+@since_1_10
+@pytest.mark.usefixtures("own_network")
+@pytest.mark.parametrize("hours, is_warning", [(23, True), (25, False)])
+def test_saved_uses_of_tokens_last_a_day(load: Load, hours: int, is_warning: bool) -> None:
+    node, said = load("used_tokens", hours * HOUR_S)
+    node.options += ["--access", "write"]
+    node.start().wait_converged(TIMEOUT_S)
+    assert node.metric("aurora_token_warning") == is_warning
+    assert [each["name"] for each in said["listed"] if each["expired"]] == ["expired"]
+    check_tokens_are_listed(node, said)
+
+
+@since_1_10
+@pytest.mark.usefixtures("own_network")
+@pytest.mark.parametrize("released", [
+    "neither",
+    *(pytest.param(each, marks=pytest.mark.extended("builds an earlier release"))
+      for each in ("sender", "recipient")),
+])  # fmt: skip
+def test_saved_uses_of_tokens_reach_another_node_in_note_235(
+    load: Load, cluster: Cluster, samples: pathlib.Path, released: str
+) -> None:
+    """`released` is the node that runs the sample's release."""
+    (release,) = (each for each in releases.RELEASES if each.version == samples.parent.name)
+    node, said = load("used_tokens")
+    saved = situations_1_10.saved_uses(node)
+    node.options += ["--access", "write"]
+    if released == "sender":
+        node.program = releases.program(release)
+    if released == "recipient":
+        cluster.program = releases.program(release)
+    new = cluster.add("new", seeds=[node.start()], prefix=node.prefix)
+    cluster.wait_all_alive()
+    wait_until(lambda: situations_1_10.saved_uses(new) == saved, NOTE_TIMEOUT_S, "it has arrived")
+    assert len(saved) == 2
+
+
+@since_1_10
+@pytest.mark.uses_addons
+def test_saved_token_for_rooms_publishes_only_to_rooms(load: Load) -> None:
+    node, said = load("rooms_token")
+    node.options += ["--access", "all"]
+    node.start().session.headers["X-Api-Key"] = said["tokens"]["admin"]
+    check_tokens_are_listed(node.wait_converged(), said)
+    statuses = asyncio.run(situations_1_10.publishing_statuses(node, said["tokens"]["page"]))
+    assert statuses == [200, 403]
+
+
+@since_1_10
+def test_saved_calls_are_still_counted(load: Load) -> None:
+    node, said = load("counted_calls", 2 * HOUR_S)
+    node.start().wait_converged()
+    wait_until(lambda: "calls_last_day" in node.status(), TIMEOUT_S, "the samples are read")
+    status = node.status()
+    assert contains(status["calls_last_day"], said["calls"]) and "calls_last_hour" not in status
