@@ -154,12 +154,14 @@ def test_a_page_may_also_import_source_modules(
 
 
 @in_browser
-@pytest.mark.release_check("builds the latest release")
+@pytest.mark.release_check("builds an older release")
 def test_a_page_loads_through_a_balancer_that_alternates_with_an_older_release(
     stack: contextlib.ExitStack, cluster: Cluster, tmp_path: Path
 ) -> None:
+    """1.9.0 is the last release that serves the library as separate modules."""
+    (old,) = (one for one in releases.RELEASES if one.version == "1.9.0")
     today = cluster.add("today")
-    cluster.program = releases.program(releases.RELEASES[-1])
+    cluster.program = releases.program(old)
     released = cluster.add("released")
     cluster.wait_all_alive()
     config = ROUND_ROBIN.format(today.http, released.http)
