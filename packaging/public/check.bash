@@ -9,9 +9,21 @@ visit() { # PATH CURL_OPTION...
     { [[ ! $require_token ]] || token_header; } | request -H @- "${@:2}" "https://$host$1" 2>&1
 }
 
+probe_address() {
+    local wanted
+    wanted=$(address_wanted) || { echo "$wanted" && return 1; }
+    echo "$host now has the address $wanted; run \`sudo aurora public renew\` to publish it"
+    [[ $wanted == "$public_ip" ]]
+}
+
 probe_https() {
-    local reply
-    reply=$(visit /v1/ice -w '\n%{http_code}') || { echo "${reply%%$'\n'*}" && return 1; }
+    local reply status=0
+    reply=$(visit /v1/ice -w '\n%{http_code}') || status=$?
+    case $status in
+    0) ;;
+    7 | 28) echo "${reply%%$'\n'*}. Behind NAT, $NO_HAIRPINNING" && return 1 ;; # no connection
+    *) echo "${reply%%$'\n'*}" && return 1 ;;
+    esac
     jq -ce 'select(.ice_servers)' <<<"${reply%$'\n'*}" 2>/dev/null | grep . && return
     echo "status ${reply##*$'\n'} $(jq -r .error <<<"${reply%$'\n'*}" 2>/dev/null)"
     return 1
@@ -35,12 +47,26 @@ probe_websocket() {
         -H "Sec-WebSocket-Key: $(openssl rand -base64 16)") == *'HTTP/1.1 101'* ]]
 }
 
+stun_responds() { # ADDRESS PORT
+    [[ $(timeout $((2 * attempt)) turnutils_stunclient -p "$2" "$1" 2>&1) == *'reflexive addr'* ]]
+}
+
+probe_stun() {
+    local address
+    read -r address _ < <(getent ahostsv4 "$host") || { echo "no A record" && return 1; }
+    echo "no response; open UDP port 3478, and leave \`stun\` in $NODE_CONF as \`up\` sets it"
+    stun_responds "$address" 3478
+}
+
 probe_relay() { # URL ICE_RESPONSE
     local server port flags=() protocol=UDP login address
     IFS=':?' read -r _ server port _ <<<"$1"
     [[ $1 != *transport=tcp ]] || flags=(-t) protocol=TCP
     [[ $1 != turns:* ]] || flags+=(-S)
     read -r address _ < <(getent ahostsv4 "$server") || { echo "no A record" && return 1; }
+    # The client would take more than a minute to give up.
+    [[ $server != "$host" ]] || stun_responds 127.0.0.1 3479 ||
+        { echo "coturn does not respond; see \`systemctl status aurora-turn\`" && return 1; }
     mapfile -t login < <(jq -r '.ice_servers[] | select(.username) | .username, .credential' \
         <<<"$2")
     echo "no data; open $protocol port $port, or repeat \`aurora public up\` on that host"
@@ -76,26 +102,34 @@ report_probe() { # TITLE PROBE...
 }
 
 run_probes() {
-    local ice url
+    local cause ice url
+    cause=$(with_retries probe_address) || { echo "FAILED  address: $cause" && return; }
+    echo "ok      address"
     report_probe certificate probe_certificate
     ice=$(with_retries probe_https) || { echo "FAILED  HTTPS: $ice" && return; }
     echo "ok      HTTPS"
     {
         report_probe WebSocket probe_websocket &
+        report_probe "stun:$public_ip:3478" probe_stun &
         while read -r url; do
             report_probe "$url" probe_relay "$url" "$ice" &
         done < <(relay_urls "$ice" | sort -u)
     } | sort -b -k 2
 }
 
+# After a failure, the timer repeats the check until it passes, so that the monitor recovers with
+# the site.
 check_site() {
-    local results failure
+    local results failure allocations
     echo "Checking https://$host as a visitor"
+    allocations=$(relay_allocations)
     results=$(run_probes)
+    probe_allocations_record "$allocations"
     echo "$results"
     if failure=$(grep -m 1 ^FAILED <<<"$results"); then
         edge_set healthy-until 0
         aurora health "site-$host" unhealthy --reason "${failure:8:100}" >/dev/null
+        systemctl try-restart aurora-public.timer
         return 1
     fi
     edge_set healthy-until $((EPOCHSECONDS + RESULT_LIFETIME_S))

@@ -7,6 +7,7 @@ placeholder_value() {
     case $1 in
     CONFIG | STATE | RUN) echo "${!1}" ;;
     BIN) echo "${BIN//%/%%}" ;;
+    NODE_CONF_DIR) dirname "$(realpath "$NODE_CONF")" | sed 's/%/%%/g' ;;
     NAME) echo "$name" ;;
     HOST) echo "$host" ;;
     ORIGIN) echo "${origin:-*}" ;;

@@ -4,6 +4,7 @@
 # Usage: bash main.bash BIN ACTION [OPTION=VALUE]... -- [ARGUMENT]...
 #
 # tools/commands/public.c parses the command line, and has the help. BIN is the programs' folder.
+# The installer and the Debian package run the further action `upgrade`.
 set -euo pipefail
 shopt -s inherit_errexit
 shopt -u patsub_replacement 2>/dev/null || true
@@ -19,9 +20,12 @@ unset "${!AURORA_@}" # the site always belongs to the installed node
 source "$HERE/settings.bash"
 source "$HERE/files.bash"
 source "$HERE/packages.bash"
+source "$HERE/address.bash"
 source "$HERE/preflight.bash"
+source "$HERE/host-firewall.bash"
 source "$HERE/node.bash"
 source "$HERE/servers.bash"
+source "$HERE/updates.bash"
 source "$HERE/certificate.bash"
 source "$HERE/token.bash"
 source "$HERE/check.bash"
@@ -60,19 +64,21 @@ set_up() {
     settings_require_complete
     echo "Checking the name, the ports and the node"
     find_public_address
+    require_recent_haproxy
     packages_install curl:curl jq:jq iproute2:ss openssl:openssl
+    [[ ! -e $CONFIG/settings ]] || packages_mask_unconfigured # one may hold a port of the site
     require_free_ports
     require_suitable_node
     require_no_private_peers
     packages_install haproxy:haproxy coturn:turnserver nftables:nft dehydrated:dehydrated \
         socat:socat
+    packages_mask_unconfigured
     servers_prepare
     node_validate
     if [[ ! $behind_proxy ]]; then
         echo "Checking the certificate, and requesting one if needed"
         edge_start_for_challenges
-        require_name_leads_here
-        certificate_renew || exit 3
+        { (require_name_leads_here) && certificate_renew; } || { host_firewall_warn && exit 3; }
     fi
     echo "Starting the relay, HAProxy and the node"
     settings_save
@@ -80,32 +86,64 @@ set_up() {
     node_start_after edge_start
     token_renew || exit 3
     settings_save_permissions
+    edge_follow_update
+    relay_follow_update
     systemctl -q enable --now aurora-public.timer
     print_summary
+    host_firewall_warn
     [[ ! $behind_proxy ]] || print_proxy_instructions
     check_site || exit 8
     printf '\nhttps://%s\n' "$name"
 }
 
-# A failed renewal must not prevent the check, which reports what visitors will notice.
+# Runs a step that ends at its first error. After `||`, Bash would ignore errors inside it.
+try_step() { # STEP
+    local result
+    set +e
+    (set -e && "$1")
+    result=$?
+    set -e
+    ((result == 0)) || status=3
+}
+
+certificate_apply() { [[ $behind_proxy ]] || { certificate_renew && edge_apply; }; }
+firewall_renew() { firewall_write && firewall_apply; }
+
+# A failed step must not prevent the check, which reports what visitors will notice.
 renew() {
-    local status=0
-    [[ $behind_proxy ]] || { certificate_renew && edge_apply; } || status=3
-    token_renew || status=3
-    { firewall_write && firewall_apply; } || status=3
+    local status=0 step
+    try_step address_follow
+    settings_load "$CONFIG/settings"
+    for step in certificate_apply token_renew firewall_renew edge_follow_update relay_follow_update
+    do
+        try_step $step
+    done
     check_site || status=8
     return "$status"
 }
 
+# Applies a new release's templates. It needs neither the network nor the node, which Debian's
+# coturn may keep from starting. It ends no call, and starts nothing that is stopped.
+upgrade() {
+    packages_mask_unconfigured
+    [[ -e $STATE/edge.map && $name ]] || return 0
+    units_write
+    firewall_apply
+    edge_upgrade
+    systemctl try-restart aurora-public.timer
+    echo "Upgraded the public site."
+}
+
 # HAProxy stops first, because the node may need no tokens afterwards.
 take_down() {
-    packages_release
+    packages_finish_installation
     servers_remove
     token_revoke
     node_restore
     rm -rf "$CONFIG" "$STATE"/{edge.map,token,token.for,applied-*}
     echo "This host is not public."
     [[ ! -d $STATE ]] || echo "Debian's packages are kept, as are the secrets in $STATE."
+    packages_print_masks
 }
 
 action=$2
@@ -118,14 +156,22 @@ shift
 ((EUID == 0)) || fail "this command requires root: try sudo"
 [[ -d /run/systemd/system || $action == down ]] || fail "this command requires systemd"
 exec 9>/run/aurora-public.lock
-flock -n 9 || { warn "waiting for another run of this command" && flock 9; }
+if ! flock -n 9; then
+    warn "waiting for another run of this command"
+    # That run may itself be waiting for the dpkg that has started this one.
+    if [[ $action == upgrade ]]; then flock -w 300 9 || exit 3; else flock 9; fi
+fi
 [[ $action == down ]] || settings_load "$CONFIG/settings"
-[[ $action =~ ^(up|join|down)$ || -e $STATE/edge.map && $name ]] ||
+[[ $action =~ ^(up|upgrade|join|down)$ || -e $STATE/edge.map && $name ]] ||
     fail "this host is not public yet; run: sudo aurora public up NAME --agree-tos"
 settings_take "${options[@]}"
 case $action in
 up) set_up ;;
-check) check_site || exit 8 ;;
+upgrade) upgrade ;;
+check)
+    host_firewall_warn
+    check_site || exit 8
+    ;;
 renew) renew ;;
 invite) invitation_print "$1" ;;
 join) invitation_accept "$1" "$2" ;;

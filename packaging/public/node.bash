@@ -55,6 +55,15 @@ node_validate() {
     ((status == 0)) || fail "the site's settings conflict with those in $NODE_CONF: $output"
 }
 
+# Leaves a stopped node stopped.
+node_apply() {
+    local block
+    block=$(node_block)
+    node_write "$block"
+    once_for node "$(cat "$NODE_CONF" "$STATE/turn-secret")" unit_control try-restart aurora
+    ! systemctl -q is-active aurora || aurora status --wait >/dev/null || true
+}
+
 # Runs the command that opens the site. A node with outdated settings is stopped first, because it
 # may need no tokens.
 node_start_after() { # COMMAND

@@ -1,23 +1,74 @@
 # SPDX-License-Identifier: Apache-2.0
-# packages.bash - installs missing Debian packages, without starting their own services
+# packages.bash - installs missing Debian packages, and keeps their own services off
 #
-# Debian would start coturn at once, without authentication. So the services of new packages are
-# masked during the installation, and then disabled. $STATE/masked lists them meanwhile.
+# Debian's coturn.service needs no password, and takes the node's STUN port. Disabling it is not
+# enough, because the package's next update enables it again. So the services stay masked.
 
-packages_release() {
-    local unit
+declare -A DEBIAN_CONFIGS=([coturn]=/etc/turnserver.conf [haproxy]=/etc/haproxy/haproxy.cfg)
+
+service_is_masked() { [[ $(readlink "$UNITS/$1.service") == /dev/null ]]; }
+
+# Succeeds if the package is installed, and nobody has changed what its service runs or reads.
+service_is_unconfigured() { # PACKAGE
+    local sums
+    [[ ! -f $UNITS/$1.service ]] || return
+    ! grep -qsE '^\s*(Exec|Environment)' "$UNITS/$1.service.d"/*.conf || return
+    sums=$(dpkg-query -W -f '${Conffiles}\n' "$1" 2>/dev/null |
+        awk -v a="${DEBIAN_CONFIGS[$1]}" -v b="/etc/default/$1" \
+            '$1 == a || $1 == b { print $2 "  " $1 }') || return
+    [[ $sums == *" ${DEBIAN_CONFIGS[$1]}"* ]] && md5sum -c --status <<<"$sums" 2>/dev/null
+}
+
+# Removing a package masks its service too, but installing it again would lift that mask.
+service_mask() { # PACKAGE
+    DPKG_MAINTSCRIPT_PACKAGE=$1 deb-systemd-helper unmask "$1.service" 2>/dev/null || true
+    systemctl -q disable "$1.service" 2>/dev/null || true
+    systemctl -q mask "$1.service" 2>/dev/null || fail "cannot mask $1.service"
+    ! systemctl -q is-active "$1.service" || systemctl -q stop "$1.service"
+}
+
+# For the packages that release 1.10.0 or the operator has installed.
+packages_mask_unconfigured() {
+    local each
+    for each in "${!DEBIAN_CONFIGS[@]}"; do
+        if ! service_is_masked "$each" && service_is_unconfigured "$each"; then
+            service_mask "$each"
+            echo "Stopped and masked Debian's $each.service, which had its default configuration."
+        fi
+    done
+}
+
+packages_print_masks() {
+    local each
+    for each in "${!DEBIAN_CONFIGS[@]}"; do
+        ! service_is_masked "$each" ||
+            warn "Debian's $each.service stays masked. To use it, edit ${DEBIAN_CONFIGS[$each]}," \
+                "and then run: sudo systemctl unmask $each"
+    done
+}
+
+# $STATE/masked exists while an installation is incomplete.
+packages_finish_installation() {
     [[ -e $STATE/masked ]] || return 0
     DEBIAN_FRONTEND=noninteractive dpkg --configure -a >>"$STATE/apt.log" 2>&1 || true
-    while read -r unit; do
-        systemctl -q unmask "$unit"
-        systemctl -q disable "$unit" 2>/dev/null || true
-    done <"$STATE/masked"
     rm "$STATE/masked"
+}
+
+apt_get() { (umask 022 && DEBIAN_FRONTEND=noninteractive apt-get "$@") </dev/null 9>&-; }
+
+# Prints the version of HAProxy that is installed, or else the one that would be, if any.
+packages_haproxy_version() {
+    if [[ -x /usr/sbin/haproxy ]]; then
+        /usr/sbin/haproxy -v | sed -nE '1s/^HA-?Proxy version //p'
+    elif command -v apt-get >/dev/null; then
+        apt_get update >/dev/null 2>&1 || true
+        apt-cache policy haproxy | sed -nE 's/^ *Candidate: ([0-9]+:)?//p'
+    fi
 }
 
 packages_install() { # PACKAGE:PROGRAM...
     local each missing=() status=0
-    packages_release
+    packages_finish_installation
     for each; do
         [[ -x /usr/bin/${each#*:} || -x /usr/sbin/${each#*:} ]] || missing+=("${each%:*}")
     done
@@ -27,18 +78,14 @@ packages_install() { # PACKAGE:PROGRAM...
     create_folders
     touch "$STATE/masked"
     for each in "${missing[@]}"; do
-        if [[ $each =~ ^(haproxy|coturn)$ && ! -e $UNITS/$each.service ]]; then
-            echo "$each.service" >>"$STATE/masked"
-            systemctl -q mask "$each.service" 2>/dev/null
-        fi
+        [[ ! ${DEBIAN_CONFIGS[$each]-} || -f $UNITS/$each.service ]] || service_mask "$each"
     done
-    (
-        umask 022
-        apt-get update || true # an unrelated repository may be broken
-        DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=600 install -y \
-            --no-install-recommends --no-upgrade ca-certificates "${missing[@]}"
-    ) >"$STATE/apt.log" 2>&1 </dev/null 9>&- || status=$?
-    packages_release
+    {
+        apt_get update || true # an unrelated repository may be broken
+        apt_get -o DPkg::Lock::Timeout=600 install -y --no-install-recommends --no-upgrade \
+            ca-certificates "${missing[@]}"
+    } >"$STATE/apt.log" 2>&1 || status=$?
+    packages_finish_installation
     ((status == 0)) ||
         fail "apt-get failed: $(grep -m 1 '^E:' "$STATE/apt.log"); see $STATE/apt.log"
 }

@@ -1,23 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 # preflight.bash - finds what would keep the site from working, and names the remedy
 
-address_of() { # NAME
-    local found
-    found=$(getent ahostsv4 "$1" | cut -d ' ' -f 1 | sort -u | paste -s -d ' ') ||
-        fail "$1 has no A record in DNS. Add one with the host's public IPv4 address, wait until" \
-            "it resolves, and try again"
-    [[ " $found" != *' 127.'* ]] ||
-        fail "$1 resolves to $found here. Remove the name from /etc/hosts, and give it an A" \
-            "record with the host's public address"
-    [[ $found != *' '* ]] ||
-        fail "$1 has several addresses ($found). Each host needs a name that leads only to it," \
-            "without a CDN; add an A record, and pass that name with --host"
-    echo "$found"
-}
-
-find_public_address() {
-    public_ip=$(address_of "$host")
-    getent ahostsv4 "$name" >/dev/null || address_of "$name"
+# The templates need `http-request return`, and port 80 also `set-var-fmt`.
+require_recent_haproxy() {
+    local version minor_min=5
+    [[ ! $behind_proxy ]] || minor_min=2
+    version=$(packages_haproxy_version)
+    [[ $version =~ ^([0-9]+)\.([0-9]+) ]] || return 0 # the installation reports a missing package
+    ((BASH_REMATCH[1] * 100 + BASH_REMATCH[2] >= 200 + minor_min)) ||
+        fail "HAProxy ${BASH_REMATCH[0]} is too old; the site needs 2.$minor_min or later, as in" \
+            "Debian 12 and 13"
 }
 
 require_free_port() { # PROTOCOL PORT OWN_UNIT REMEDY
@@ -58,11 +50,11 @@ require_suitable_node() {
             "$NODE_CONF, and restart the node"
 }
 
-# Only peers that were there before the site opened are known to be private.
+# Only peers that were there before the site opened to everybody are known to be private.
 require_no_private_peers() {
     local peers
     [[ ! $publish_peers && ! $require_token ]] || return 0
-    [[ ! -e $STATE/token.for ]] || return 0
+    [[ ! -e $STATE/token.for || $is_opening ]] || return 0
     aurora status --wait >/dev/null
     peers=$(aurora peers --json | jq -r '[.peers[]
         | select(any(.archetypes[]; IN("stun", "turn")) or .peer_id == "site-" + .address | not)
@@ -85,5 +77,5 @@ require_name_leads_here() {
         fail "$host ($public_ip) is a CDN or proxy, which cannot carry TURN. Point the A record" \
             "directly at this host"
     fail "http://$host ($public_ip) does not lead to this host. Correct the A record, open TCP" \
-        "port 80 in your firewall, and try again"
+        "port 80 in your firewall, and try again. Behind NAT, $NO_HAIRPINNING"
 }

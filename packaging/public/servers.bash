@@ -10,6 +10,23 @@ unit_control() { # VERB UNIT
     return 3
 }
 
+unit_started_at() { # UNIT
+    date +%s -d "$(TZ=UTC systemctl show --value -p ExecMainStartTimestamp "$1")"
+}
+
+units_write() {
+    local each
+    for each in "${SERVERS[@]}"; do
+        file_generate "$UNITS/$each.service" all "$each.service" sandbox.conf
+    done
+    file_generate "$UNITS/aurora-public.service" all aurora-public.service sandbox.conf \
+        writable-node-conf.conf
+    file_generate "$UNITS/aurora-public.timer" all aurora-public.timer
+    rm -f "$UNITS/nftables.service.wants/aurora-turn.service" # from release 1.10.0
+    once_for units "$(cat "$UNITS"/aurora-{{edge,turn,public}.service,public.timer})" \
+        systemctl daemon-reload
+}
+
 servers_prepare() {
     local each
     create_folders
@@ -23,12 +40,7 @@ servers_prepare() {
     [[ -s $STATE/account.key ]] || file_write "$STATE/account.key" root "$(openssl genrsa 2048)"
     [[ -s $STATE/edge.map ]] || file_write "$STATE/edge.map" root $'healthy-until 0\ntoken none'
     chgrp aurora-edge "$STATE/edge.map"
-    for each in "${SERVERS[@]}" aurora-public; do
-        file_generate "$UNITS/$each.service" all "$each.service" sandbox.conf
-    done
-    file_generate "$UNITS/aurora-public.timer" all aurora-public.timer
-    once_for units "$(cat "$UNITS"/aurora-{{edge,turn,public}.service,public.timer})" \
-        systemctl daemon-reload
+    units_write
 }
 
 servers_remove() {
@@ -55,14 +67,20 @@ servers_remove() {
 
 firewall_write() { file_generate "$CONFIG/relay.nft" root relay.nft; }
 
-# Always loads the rules, because another program may have removed them.
-firewall_apply() { unit_control reload aurora-turn; }
+# A stopped relay loads the rules when it starts.
+firewall_apply() { ! systemctl -q is-active aurora-turn || unit_control reload aurora-turn; }
+
+relay_write() { file_generate "$CONFIG/turnserver.conf" aurora-turn turnserver.conf; }
+
+relay_control_if_changed() { # VERB
+    once_for turn "$(stat -c %y "$CONFIG/turnserver.conf" "$UNITS/aurora-turn.service")" \
+        unit_control "$1" aurora-turn
+}
 
 relay_start() {
     firewall_write
-    file_generate "$CONFIG/turnserver.conf" aurora-turn turnserver.conf
-    once_for turn "$(stat -c %y "$CONFIG/turnserver.conf" "$UNITS/aurora-turn.service")" \
-        unit_control stop aurora-turn
+    relay_write
+    relay_control_if_changed stop
     unit_control start aurora-turn
     firewall_apply
     systemctl -q enable aurora-turn
@@ -90,20 +108,39 @@ edge_apply() {
     once_for edge "$(stat -c %y "$CONFIG/haproxy.cfg" "$STATE/site.pem" 2>&1)" edge_reload
 }
 
+edge_write() { # FRONTEND_TEMPLATE...
+    file_generate "$CONFIG/haproxy.cfg" aurora-edge haproxy.cfg haproxy-checks.cfg "$@"
+}
+
+edge_frontends() {
+    if [[ $behind_proxy ]]; then
+        frontends=(haproxy-behind.cfg)
+    else
+        frontends=(haproxy-http.cfg haproxy-https.cfg)
+    fi
+}
+
 edge_run() { # FRONTEND_TEMPLATE...
-    file_generate "$CONFIG/haproxy.cfg" aurora-edge haproxy.cfg "$@"
+    edge_write "$@"
     once_for edge-unit "$(<"$UNITS/aurora-edge.service")" unit_control stop aurora-edge
     edge_apply
     unit_control start aurora-edge
 }
 
 edge_start() {
-    if [[ $behind_proxy ]]; then
-        edge_run haproxy-behind.cfg
-    else
-        edge_run haproxy-http.cfg haproxy-https.cfg
-    fi
+    local frontends
+    edge_frontends
+    edge_run "${frontends[@]}"
     systemctl -q enable aurora-edge
+}
+
+# Opens no port that an unfinished `up` has left closed, and does not start a stopped HAProxy.
+edge_upgrade() {
+    local frontends
+    grep -qsE '^frontend (https|behind)' "$CONFIG/haproxy.cfg" || return 0
+    edge_frontends
+    edge_write "${frontends[@]}"
+    ! systemctl -q is-active aurora-edge || edge_apply
 }
 
 # Leaves port 443 as it is: open on a running site, and otherwise closed.

@@ -9,6 +9,7 @@ SETTINGS=(name host origin acme relay_limit agree_tos behind_proxy require_token
 name='' host='' origin='' acme=https://acme-v02.api.letsencrypt.org/directory relay_limit=20
 agree_tos='' behind_proxy='' require_token='' publish_peers='' is_invited='' public_ip=''
 can='read register send rooms' saved_can=''
+is_opening='' # this run switches --require-token off
 
 require_match() { # WHAT VALUE PATTERN EXPECTED
     [[ $2 =~ ^($3)$ ]] || fail_usage "$1: ${2@Q} is not valid; expected $4"
@@ -20,8 +21,17 @@ require_name() { # WHAT VALUE
     ((${#2} <= 64)) || fail_usage "$1: $2 is too long; a certificate's name has up to 64 characters"
 }
 
+# A remembered --publish-peers does not cover the peers that were added while tokens were required.
+settings_take_opening() { # OPTION...
+    [[ " $* " == *' no-require-token '* ]] || return 0
+    [[ " $* " != *' require-token '* ]] ||
+        fail_usage "--require-token and --no-require-token contradict each other"
+    [[ ! $require_token ]] || require_token='' publish_peers='' is_opening=yes
+}
+
 settings_take() { # OPTION=VALUE...
     local each option value new_can='' new_origin='' site='[a-z-]+://[][a-zA-Z0-9.:-]+'
+    settings_take_opening "${@%%=*}"
     for each; do
         option=${each%%=*} value=${each#*=}
         case $option in
@@ -52,6 +62,7 @@ settings_take() { # OPTION=VALUE...
             require_match --relay-limit "$value" '[1-9][0-9]{0,3}|10000' "Mbit/s, from 1 to 10000"
             relay_limit=$value
             ;;
+        no-require-token) ;;
         *) printf -v "${option//-/_}" yes ;;
         esac
     done

@@ -10,7 +10,7 @@
 #include "tools/setup/program.h"
 
 #define UP_OPTIONS "can origin relay-limit host acme "
-#define UP_FLAGS   "agree-tos require-token publish-peers behind-proxy "
+#define UP_FLAGS   "agree-tos require-token no-require-token publish-peers behind-proxy "
 
 static const struct action {
     const char *name, *options;
@@ -80,10 +80,12 @@ const struct command command_public = {
         "\n"
         "  up               set up HAProxy, coturn and a certificate, check them, and print the\n"
         "                   URL. Repeat it to change an option, or to repair the site\n"
-        "  check            try HTTPS, the certificate, a WebSocket and each relay. A failure\n"
-        "                   gives status 8, and shows in `aurora problems` and at /public-health\n"
-        "  renew            replace the certificate and the token if needed, and check; a timer\n"
-        "                   does this every hour\n"
+        "  check            try the address, the certificate, HTTPS, a WebSocket, STUN and each\n"
+        "                   relay. A failure gives status 8, and shows in `aurora problems` and\n"
+        "                   at /public-health. Warns if the host's own firewall may block a port\n"
+        "  renew            replace the certificate and the token if needed, apply a new address\n"
+        "                   and updates of HAProxy and coturn, and check. A timer does this every\n"
+        "                   hour, and every 20 seconds while the check fails\n"
         "  invite           print a line that adds the machine with the DNS name HOST. It ends\n"
         "                   with `aurora public join`, which copies this host's options\n"
         "  down             undo `up`, but keep Debian's packages and the certificate\n"
@@ -95,6 +97,8 @@ const struct command command_public = {
         "                   default is read, register, send and rooms: anybody can list peers,\n"
         "                   pose as any service, and take over unprotected ones\n"
         "  --require-token  refuse requests without an access token\n"
+        "  --no-require-token\n"
+        "                   admit them again; needs --publish-peers if the cluster has peers\n"
         "  --origin ORIGIN  allow only this site's pages; may be repeated (default: all)\n"
         "  --relay-limit N  the most that this host relays, in Mbit/s (default: 20)\n"
         "  --publish-peers  continue even if the cluster already has peers\n"
