@@ -1,0 +1,51 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`aurora public` understands the files of earlier releases (tests/releases/make-public)."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+import pytest
+
+from harness import run
+from releases import ROOT
+from site_templates import TEMPLATES
+
+pytestmark = pytest.mark.extended("needs jq")
+
+# Loads only definitions, so that nothing can change this machine.
+LOAD = """HERE=$0 STATE=$1; for each in settings files node certificate token; do
+source "$HERE/$each.bash"; done; NODE_CONF=$1/node.conf; settings_load "$1/settings"; eval "$2" """
+
+
+@pytest.fixture(name="saved", params=sorted(ROOT.glob("tests/releases/*/public")),
+                ids=lambda path: path.parent.name)  # fmt: skip
+def saved_fixture(request: pytest.FixtureRequest) -> Path:
+    return Path(request.param)
+
+
+def output_of(saved: Path, command: str) -> str:
+    output = run("bash", "-euc", LOAD, TEMPLATES, saved, command)
+    return str(output).replace(str(saved), "/var/lib/aurora-public").strip()
+
+
+def test_options_are_remembered(saved: Path) -> None:
+    assert output_of(saved, 'echo "$name $host $origin $relay_limit $public_ip $can"') == (
+        "p2p.example.net host1.example.net https://example.net 7 203.0.113.1 read register:browser")
+
+
+def test_acme_account_and_its_certificates_are_found(saved: Path) -> None:
+    assert f"BASEDIR='{output_of(saved, 'acme_folder')}'" in (saved / "dehydrated.conf").read_text()
+    assert f'.{output_of(saved, "acme_thumbprint")}"' in (saved / "haproxy.cfg").read_text()
+
+
+def test_token_is_readable(saved: Path) -> None:
+    assert re.fullmatch(r"\d{10}", output_of(saved, "token_claim exp"))
+    _, token = output_of(saved, "token_header").split()
+    assert f"token {token}" in (saved / "edge.map").read_text()
+
+
+def test_block_in_node_conf_is_recognized(saved: Path) -> None:
+    assert "\nadvertise = 203.0.113.1\n" in (saved / "node.conf").read_text()
+    assert not re.search(r"(?m)^\w", output_of(saved, "node_user_lines"))
