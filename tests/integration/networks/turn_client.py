@@ -59,6 +59,11 @@ class TurnClient:
         response = self._request(stun.Method.CHANNEL_BIND, attributes)
         return None if "ERROR-CODE" in response else number
 
+    def close(self) -> None:
+        """Ends the allocation."""
+        self.input.close()
+        self.socket.close()
+
     def send(self, channel: int, data: bytes) -> None:
         self.socket.sendall(struct.pack(">HH", channel, len(data)) + data + bytes(-len(data) % 4))
 

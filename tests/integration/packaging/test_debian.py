@@ -14,6 +14,7 @@ from hosts import connected_hosts
 from installations import (STATIC, assert_runs, check_boots, check_key_is_followed,
                            install_packages, membership, only_long, release_packages)  # fmt: skip
 from markdown_links import assert_has_whole_manual
+from public_lab import FIRST_RELEASE, UP, PublicHost, public_lab
 
 pytestmark = pytest.mark.extended("needs root and `make static`", minutes=5)
 
@@ -284,6 +285,20 @@ def test_systemd_upgrades_from_the_last_release_and_purges(packages, host, tmp_p
     check_boots(host, "/usr/bin")
     host.sh("dpkg --purge aurora-node aurora")
     assert host.sh("find /etc /var/lib -name '*aurora*'; systemctl list-units -q 'aurora*'") == ""
+
+
+@only_long
+def test_systemd_upgrades_a_public_site(packages, tmp_path):
+    with public_lab(tmp_path) as lab:
+        host = PublicHost(lab, 1)
+        install_packages(host, release_packages(tmp_path / "release", FIRST_RELEASE))
+        host.public(UP)
+        assert "Upgraded the public site" in install_packages(host, packages.values())
+        host.sh("nft flush ruleset")
+        wait_until(lambda: host.sh("nft list tables"), 60, "the relay has its rules")
+        assert host.hourly_run() == 0
+        host.sh("systemctl stop aurora-public.timer aurora")
+        wait_until(lambda: lab.status("/public-health") == 503, 60, "the monitor fails")
 
 
 @only_long

@@ -7,7 +7,9 @@ from __future__ import annotations
 import contextlib
 import json
 import os
+import socket
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Iterator
 
 import pytest
@@ -16,11 +18,14 @@ from certificates import Authority
 from harness import BUILD, run
 from hosts import Host
 from internet import Device, Internet, Machine, Router
+from releases import RELEASES
 from rtc_peers import Runtime
+from turn_client import TurnClient
 
 NAME, ACME = "p2p.example.net", "https://acme.example.org:14000/dir"
 URL, UP = f"https://{NAME}", f"up {NAME} --agree-tos --acme {ACME}"
 INSTALLER, STATE = BUILD / "static/install", "/var/lib/aurora-public"
+FIRST_RELEASE = next(release for release in RELEASES if release.version == "1.10.0")
 UNITS = "aurora aurora-edge aurora-turn"
 REQUIREMENTS = [
     pytest.mark.skipif(not INSTALLER.exists(), reason="made by `make static`"),
@@ -69,11 +74,35 @@ class PublicHost(Host):
         print(f"{self.name}$ aurora public {words}\n{output}")
         return output
 
+    def hourly_run(self, hours_ahead: int = 0) -> int:
+        """Runs the timer's service, in its sandbox. Returns its exit code."""
+        clock, unit = self.folder / "etc/clock.bash", "aurora-public.service"
+        clock.write_text(f"now=$EPOCHSECONDS; unset EPOCHSECONDS; "
+                         f"EPOCHSECONDS=$((now + {hours_ahead * 3600}))")  # fmt: skip
+        if hours_ahead:
+            self.sh("systemctl set-environment BASH_ENV=/etc/clock.bash")
+        self.sh(f"journalctl -qn0 --cursor-file /run/cursor; systemctl start {unit}; "
+                "systemctl unset-environment BASH_ENV")  # fmt: skip
+        print(self.sh(f"journalctl --sync; journalctl -o cat --cursor-file /run/cursor -u {unit}"))
+        return int(self.sh(f"systemctl show --value -p ExecMainStatus {unit}"))
+
+    def move_to(self, address: str) -> None:
+        """Makes the provider give this host another public address."""
+        network, old = self.gateway.internet.ipv4, socket.inet_aton(self.address)
+        network.hosts = {socket.inet_aton(address) if key == old else key: each
+                         for key, each in network.hosts.items()}  # fmt: skip
+        self.gateway.ip(f"address del {self.address}/24 dev eth0",
+                        f"address add {address}/24 dev eth0", "route replace default dev eth0")
+        self.gateway.nft(f"""flush chain ip cloud inward; flush chain ip cloud outward
+            add rule ip cloud inward ip daddr {address} ip daddr set 10.0.0.2
+            add rule ip cloud outward ip saddr 10.0.0.2 ip saddr set {address}""")
+        self.address = address
+
     def snapshot(self) -> str:
         """Returns what changes if a file is rewritten, or a server is restarted or reloaded."""
         return self.sh(f"find /etc {STATE} ! -type d ! -name edge.map -printf '%p %T@ %m\\n' | sort"
-                       f"; for unit in {UNITS}; do "
-                       "sort /sys/fs/cgroup/system.slice/$unit.service/cgroup.procs; done")
+                       f"; systemctl show -p MainPID {UNITS}"
+                       "; sort /sys/fs/cgroup/system.slice/aurora-edge.service/cgroup.procs")
 
     @contextlib.contextmanager
     def closed(self, ports: str, verdict: str = "reject") -> Iterator[None]:
@@ -103,6 +132,12 @@ class Lab:
         for path in self.record_copies:
             with open(path, "a", encoding="ascii") as records:
                 print(address, name, file=records)
+
+    def change_record(self, name: str, address: str) -> None:
+        for path in self.record_copies:
+            lines = path.read_text().splitlines(keepends=True)
+            path.write_text("".join(line for line in lines if line.split()[1] != name))
+        self.add_record(name, address)
 
     def _share_records(self, machine: Machine) -> None:
         machine.replace_file("hosts", self.records.read_text())
@@ -155,6 +190,10 @@ class Lab:
 
     def status(self, path: str, *options: str, url: str = URL) -> int:
         return self.request(path, *options, url=url)[0]
+
+    def allocate(self, host: PublicHost) -> TurnClient:
+        login = json.loads(self.request("/v1/ice")[1])["ice_servers"][-1]
+        return TurnClient(self.visitor, SimpleNamespace(public=host.address), login)
 
     def register(self, peer_id: str, archetype: str) -> int:
         """Registers as the original service's clients do."""

@@ -39,6 +39,11 @@ def test_visitors_must_be_able_to_reach_somebody(can: str, status: int) -> None:
         ROOT / "packaging/public/settings.bash", *options, status=status)  # fmt: skip
 
 
+def test_contradicting_token_options_are_rejected() -> None:
+    assert "contradict" in run("bash", "-euc", VALIDATE, ROOT / "packaging/public/settings.bash",
+                               "require-token=", "no-require-token=", status=1)  # fmt: skip
+
+
 @pytest.mark.parametrize("words, error", [
     ("start", "unknown action"), ("invite", "missing"), ("check now", "unexpected argument"),
     ("check --can read", "belongs to"), ("check --json", "no JSON"),

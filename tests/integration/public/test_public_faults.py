@@ -4,12 +4,10 @@
 from __future__ import annotations
 
 import contextlib
-import json
 import re
 import socket
 import time
 from pathlib import Path
-from types import SimpleNamespace
 from typing import Iterator
 
 import pytest
@@ -18,7 +16,6 @@ from harness import wait_until
 from internet import Machine
 from public_lab import NAME, REQUIREMENTS, STATE, UP, Lab, public_lab
 from rtc_peers import TIMEOUT_S
-from turn_client import TurnClient
 
 pytestmark = [
     pytest.mark.extended("needs root", minutes=5),
@@ -96,9 +93,7 @@ def test_relayed_traffic_is_capped_and_calls_outlast_the_excess(lab: Lab) -> Non
         sink = lab.cleanup.enter_context(socket.socket(type=socket.SOCK_DGRAM))
     sink.bind(("192.0.2.7", 0))
     sink.settimeout(0.02)
-    login = json.loads(lab.request("/v1/ice")[1])["ice_servers"][-1]
-    clients = [TurnClient(lab.visitor, SimpleNamespace(public=host.address), login)
-               for _ in range(4)]  # fmt: skip
+    clients = [lab.allocate(host) for _ in range(4)]
     channels = {client: client.bind(sink.getsockname()) for client in clients}
 
     def relay(data: bytes, count: int) -> list[bytes]:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Installs this build or release 1.4.0 on a machine of hosts.py, and checks its service."""
+"""Installs this build or a release on a machine of hosts.py, and checks its service."""
 
 import json
 import os
@@ -25,14 +25,14 @@ def install_packages(host, files, status=0):
                    status=status)  # fmt: skip
 
 
-def release_installer(folder):
+def release_installer(folder, release=OLD):
     """Returns the old release's own installer, with its dynamically linked programs."""
-    programs = [releases.program(OLD, name=name) for name in ("aurora-node", "aurora")]
+    programs = [releases.program(release, name=name) for name in ("aurora-node", "aurora")]
     static = folder / "build/static"
     static.mkdir(parents=True)
     archive = folder / "source.tar"
-    paths = [] if LONG else ["packaging", "version.h"]  # only the packages need the rest
-    run("git", "-c", "tar.umask=022", "archive", "-o", archive, OLD.commit, *paths, cwd=ROOT)
+    paths = [] if LONG else ["packaging", "version.h", "monitoring"]  # the packages need the rest
+    run("git", "-c", "tar.umask=022", "archive", "-o", archive, release.commit, *paths, cwd=ROOT)
     shutil.unpack_archive(archive, folder)
     (static / "NOTICE").write_text("aurora\n")
     script = run("packaging/bundle", os.uname().machine, *programs, static / "NOTICE", cwd=folder)
@@ -43,12 +43,12 @@ def release_installer(folder):
     return static / "install"
 
 
-def release_packages(folder):
+def release_packages(folder, release=OLD):
     """Packages the old release's node and command with its own debian/ directory. The simulator and
     the manual pages come from this build."""
-    build = release_installer(folder).parents[1]
+    build = release_installer(folder, release).parents[1]
     for name in ("aurora-node", "aurora"):
-        shutil.copy(releases.program(OLD, name=name), build)
+        shutil.copy(releases.program(release, name=name), build)
     for name in ("aurora-sim", "static-packages"):
         shutil.copy(BUILD / name, build)
     shutil.copytree(BUILD / "man", build / "man")
