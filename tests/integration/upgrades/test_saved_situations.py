@@ -11,6 +11,7 @@ import contextlib
 import pathlib
 import re
 import socket
+from datetime import datetime
 from typing import Callable, Tuple
 
 import pytest
@@ -281,8 +282,11 @@ def test_saved_crashes_are_a_warning_for_five_minutes(
 ) -> None:
     node, said = load("own_crashes", minutes * 60)
     node.start().wait_converged()
-    since = [each["since"] for each in situations_1_10.warnings(node, "crashing")]
-    assert since == [said["problem"]["since"]] * is_listed
+    problems = situations_1_10.warnings(node, "crashing")
+    assert len(problems) == is_listed
+    for problem in problems:  # the conversion between two clocks can round `since` either way
+        now, saved = (datetime.fromisoformat(each["since"]) for each in (problem, said["problem"]))
+        assert abs((now - saved).total_seconds()) < 1
     assert not node.said("journal.damaged")
 
 
