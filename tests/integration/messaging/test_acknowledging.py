@@ -504,16 +504,8 @@ def test_refused_replies_are_retried_in_order(node):
     assert [one["text"] for one in got if isinstance(one, dict)] == ["1", "2"]
 
 
-@pytest.fixture
-def hangup_is_fatal():
-    """Programs inherit an ignored SIGHUP if the tests run under nohup."""
-    before = signal.signal(signal.SIGHUP, signal.SIG_DFL)
-    yield
-    signal.signal(signal.SIGHUP, before)
-
-
 @pytest.mark.parametrize("how", [signal.SIGTERM, signal.SIGHUP])
-def test_serve_leaves_its_backlog_queued_when_it_stops(node, tmp_path, how, hangup_is_fatal):
+def test_serve_leaves_its_backlog_queued_when_it_stops(node, tmp_path, how):
     queue(node, 1, 2, 3)
     gate = tmp_path / "gate"
     os.mkfifo(gate)
@@ -523,8 +515,8 @@ def test_serve_leaves_its_backlog_queued_when_it_stops(node, tmp_path, how, hang
             kai.wait_line("no longer accepting jobs", of="err")
             assert node.post("/v1/peers/kai/messages?from=mia", 4).ok
             output.write("done")
-        assert kai.process.wait(15) == 0
-    assert read(node) == [2, 3, 4]
+        assert kai.process.wait(15) == 0, kai.err
+    assert read(node) == [2, 3, 4], kai.err
     assert [one["text"] for one in replies(node)] == ["done"]
 
 

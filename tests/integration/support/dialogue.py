@@ -11,6 +11,14 @@ from harness import wait_until
 LINE_TIMEOUT_S = 60  # programs that use aiortc start slowly on a busy machine
 
 
+def restore_signals():
+    """A shell's background jobs ignore SIGINT, nohup ignores SIGHUP, and child processes inherit
+    that. A test cannot undo it in its own process: signal.signal() works only on the main thread,
+    and pytest-xdist sometimes runs a worker's tests on another one."""
+    for number in (signal.SIGINT, signal.SIGHUP):
+        signal.signal(number, signal.SIG_DFL)
+
+
 class Program:
     """A running program. `lines` collects its output."""
 
@@ -22,8 +30,7 @@ class Program:
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             text=True,
-            # Restore Ctrl-C: background jobs of a shell ignore it, and so do their child processes.
-            preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),
+            preexec_fn=restore_signals,
             **{"stderr": subprocess.STDOUT, **more},
         )
         self._reader = threading.Thread(target=self._read, daemon=True)
