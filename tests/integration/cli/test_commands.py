@@ -138,7 +138,8 @@ def test_messages_reach_a_listener_and_an_offline_peer(node):
 @uses("serve", "ask")
 def test_job_is_answered_by_a_command(node):
     with Running([node], "serve", "--archetype", "upper", "--", "tr", "a-z", "A-Z") as worker:
-        wait_for(lambda: node.peers(archetype="upper"), "the worker is listed")
+        worker.wait_line("serves at", of="err")  # it is listed a moment before it accepts jobs
+        assert node.peers(archetype="upper")
         assert aurora(node, "ask upper hello") == "HELLO"
         assert worker.ends(signal.SIGINT) == 0
 
