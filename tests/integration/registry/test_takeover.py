@@ -22,6 +22,7 @@ pytestmark = pytest.mark.extended("needs root", minutes=2)
 
 SERVICE = "192.0.2.7"  # like the other addresses here, it exists only in the test's namespace
 CHECK = {"path": "/", "interval_seconds": 1, "timeout_seconds": 1}
+PATIENT_CHECK = {**CHECK, "timeout_seconds": 10}  # a loaded machine may delay the test's server
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -99,20 +100,36 @@ def wait_removed(node, *peer_ids):
     wait_until(lambda: not set(peer_ids) & set(listed(node)), 30, f"{peer_ids} are removed")
 
 
+@pytest.fixture
+def histories_on_failure(request, keyed):
+    """The nodes' logs do not show where each check has moved, or its results."""
+    yield
+    for node in keyed.running() if getattr(request.node, "has_failed", False) else []:
+        print(f"--- peers at {node.name}, members: {node.members()}")
+        for name, peer in listed(node).items():
+            print(name, peer["home"], peer["status"], peer["health"])
+            if node is keyed.running()[-1]:
+                for event in node.get(f"/v1/why/{name}").json()["events"][-8:]:
+                    print("   ", event["time"], event["text"])
+
+
+@pytest.mark.usefixtures("histories_on_failure")
 @pytest.mark.parametrize("fault", ["kill", "stop"])
 def test_survivors_share_the_checks_until_the_node_returns(keyed, serve, fault):
     server = serve()
     home, *survivors = keyed.plan(4)
     declare(home, server)
+    home.options[-1] += " timeout=10"
     keyed.launch(*keyed.nodes)
     keyed.wait_all_alive()
     names = {"db", *(f"web-{number}" for number in range(60))}
-    for name in names - {"db"}:  # on a loaded machine, the server needs time for so many checks
-        register(home, server, name, check={**CHECK, "path": f"/{name}", "timeout_seconds": 10})
+    for name in names - {"db"}:
+        register(home, server, name, check={**PATIENT_CHECK, "path": f"/{name}"})
     for node in survivors:
         wait_for(node, names, health="healthy")
     assert home.post("/v1/peers/web-0/health", {"maintenance": True}).ok
-    getattr(home, fault)()
+    for node in survivors:  # the write waits only briefly for their confirmations
+        wait_for(node, ["web-0"], maintenance=True)
 
     def all_have_moved():
         lists = [listed(node) for node in survivors]
@@ -121,12 +138,23 @@ def test_survivors_share_the_checks_until_the_node_returns(keyed, serve, fault):
             assert healthy == names - {"web-0"}
         return all(peer["home"] != home.name for peers in lists for peer in peers.values())
 
-    wait_until(all_have_moved, 30, "the survivors hold all peers")
-    peers = listed(survivors[0])
-    shares = collections.Counter(peer["home"] for peer in peers.values())
-    assert len(shares) == 3 and max(shares.values()) < 45, shares
-    assert peers["db"]["static"] and peers["web-0"]["maintenance"]
-    assert not any("check_paused" in peer for peer in peers.values())
+    # A survivor has a head start of only 250 ms for its share. If it gets no CPU for that long, the
+    # others rightly take its checks, and the sharing can only be seen in another takeover.
+    for takeovers_left in reversed(range(5)):
+        for node in survivors:
+            wait_for(node, names, home=home.name)
+        getattr(home, fault)()
+        wait_until(all_have_moved, 30, "the survivors hold all peers")
+        peers = listed(survivors[0])
+        assert peers["db"]["static"] and peers["web-0"]["maintenance"]
+        assert not any("check_paused" in peer for peer in peers.values())
+        shares = collections.Counter(peer["home"] for peer in peers.values())
+        print(shares)
+        if len(shares) == 3 and max(shares.values()) < 45:
+            break
+        assert takeovers_left, "the checks are never shared"
+        keyed.launch(home)
+        keyed.wait_all_alive()
 
     server.status = 500
     wait_for(survivors[0], names, health="unhealthy")
@@ -159,8 +187,12 @@ def test_node_that_cannot_reach_the_service_leaves_it_to_the_next(keyed, serve):
     wait_removed(blind, "hidden")
 
 
+@pytest.mark.usefixtures("histories_on_failure")
 def test_node_that_loses_its_route_leaves_the_check_to_the_next(keyed, serve):
     server, refusing, lost = serve(), serve("192.0.2.8"), serve("192.0.2.9")
+    # A stall must neither get the home node declared dead, nor time out the check of "refused".
+    # Either rightly moves that check, and a node cannot take back a check that it cannot pass.
+    keyed.options += ["--suspicion-min", "600"]
     home, *others = keyed.plan(3)
     groups = {node.name: group for group, node in enumerate(keyed.nodes, 4320)}
     for node in keyed.nodes:
@@ -168,10 +200,10 @@ def test_node_that_loses_its_route_leaves_the_check_to_the_next(keyed, serve):
     declare(home, server)
     keyed.launch(*keyed.nodes)
     keyed.wait_all_alive()
-    for name, target in ("web", server), ("refused", refusing):
-        register(home, target, name)
+    register(home, server, "web")
+    register(home, refusing, "refused", check=PATIENT_CHECK)
     register(home, lost, "lost", ttl_seconds=10)
-    wait_for(home, ["db", "web", "refused", "lost"], health="healthy")
+    wait_for(home, ["db", "web", "refused", "lost"], home=home.name, health="healthy")
     run("nft", "add chain ip faults output { type filter hook output priority 0; }")
     rule = "add rule ip faults output"
     run("nft", f"{rule} ip daddr {lost.host} drop")
