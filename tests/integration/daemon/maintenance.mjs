@@ -64,6 +64,7 @@ for (let number = 0; !isOver; number = (number + 1) % clients.length) {
   await new Promise((resolve) => setTimeout(resolve, pauseMs));
 }
 /* Wait for messages that are still in flight. */
-await new Promise((resolve) => setTimeout(resolve, 500));
+for (let left = 100; left > 0 && counts.received < counts.sent; left -= 1)
+  await new Promise((resolve) => setTimeout(resolve, 100));
 console.log(`done ${JSON.stringify(counts)}`);
 process.exit(0);

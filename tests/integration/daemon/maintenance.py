@@ -10,13 +10,15 @@ that one of them notices is a fault.
 from __future__ import annotations
 
 import argparse
+import concurrent.futures
+import contextlib
+import datetime
 import json
 import pathlib
 import subprocess
 import sys
 import tempfile
 import threading
-import time
 from typing import Any, Callable, Dict, List, Sequence
 
 import requests
@@ -26,8 +28,8 @@ sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[1] / name)
 
 import python_stage  # noqa: F401  (makes aurora_p2p importable)
 from aurora_p2p import AuroraError, AuroraP2PClient
-from balancer import ASK_S, FALL, balancer
-from harness import BUILD, Cluster, Node, aurora, wait_until
+from balancer import Balancer, Place, balancer
+from harness import BUILD, Cluster, Node, TimedOut, aurora, wait_until
 from test_web_module import websocket_option
 
 HEARTBEAT_S = 5  # for clients with a WebSocket, which also carries the heartbeats
@@ -35,19 +37,21 @@ HEARTBEAT_S = 5  # for clients with a WebSocket, which also carries the heartbea
 # choose a TTL.
 TTL_S = 300
 PAUSE_S = 0.1  # pause between the actions of two clients of the same kind
-NOTICE_S = 3  # time for the balancer to see that a node is not ready
 SCRIPT = pathlib.Path(__file__).with_suffix(".mjs")
 
 
 class Faults:
     """The faults that clients noticed. Any thread may add one."""
 
-    def __init__(self) -> None:
-        self.began = time.monotonic()
+    def __init__(self, say: Callable[[str], None]) -> None:
+        self.say = say
         self.lines: List[str] = []
 
     def add(self, who: str, what: object) -> None:
-        self.lines.append(f"{time.monotonic() - self.began:6.2f} s: {who}: {what}")
+        now = datetime.datetime.now(datetime.timezone.utc)  # as in the nodes' logs
+        line = f"{now:%H:%M:%S.%f}: {who}: {what}"
+        self.lines.append(line)
+        self.say(line)
 
 
 class Clients:
@@ -72,13 +76,13 @@ class Clients:
     def act(self, number: int) -> None:
         raise NotImplementedError
 
-    def listed(self, number: int, there: Sequence[str]) -> None:
-        """Records a fault if `there`, the peer ids that client `number` received, lacks any other
-        client's peer."""
+    def listed(self, number: int, there: Sequence[str], source: str) -> None:
+        """Records a fault if `there`, the peer ids that client `number` received from `source`,
+        lacks any other client's peer."""
         self.lists += 1
         missing = self.everybody - {self.ids[number], *there}
         if missing:
-            self.faults.add(self.ids[number], f"{len(missing)} are not listed: {min(missing)}")
+            self.faults.add(self.ids[number], f"{source} lacks {len(missing)}: {min(missing)}")
 
     def stop(self) -> None:
         self.must_stop.set()
@@ -132,7 +136,8 @@ class PythonClients(Clients):
     def act(self, number: int) -> None:
         client = self.clients[number]
         try:
-            self.listed(number, [peer.peer_id for peer in client.discover()])
+            there = [peer.peer_id for peer in client.discover()]
+            self.listed(number, there, client._nodes.urls[0])
             client.send(self.ids[(number + 1) % len(self.ids)], {"number": number})
             self.sent += 1
         except AuroraError as error:
@@ -140,7 +145,10 @@ class PythonClients(Clients):
 
     def stop(self) -> None:
         super().stop()
-        wait_until(lambda: self.received >= self.sent, 10, "all that was sent is received")
+        try:
+            wait_until(lambda: self.received >= self.sent, 10, "all that was sent is received")
+        except TimedOut:
+            self.faults.add("Python", f"lost messages: {self.sent - self.received}")
         for client in self.clients:
             client.stop()
 
@@ -176,7 +184,7 @@ class PlainClients(Clients):
         try:
             answer = requests.request(method, self.url + path, timeout=10, **more)
             if answer.ok:
-                return dict(answer.json())
+                return {**answer.json(), "converged": answer.headers.get("X-Aurora-Converged")}
             self.faults.add(peer_id, f"{method} {path}: {answer.status_code}: {answer.text}")
         except (requests.RequestException, ValueError) as error:
             self.faults.add(peer_id, f"{method} {path}: {error}")
@@ -185,7 +193,8 @@ class PlainClients(Clients):
     def act(self, number: int) -> None:
         found = self.ask(self.ids[number], "GET", "/discover")
         if found:
-            self.listed(number, [peer["peer_id"] for peer in found["peers"]])
+            self.listed(number, [peer["peer_id"] for peer in found["peers"]],
+                        f"the balancer's node (converged: {found['converged']})")  # fmt: skip
 
 
 class WebClients:
@@ -233,24 +242,40 @@ class WebClients:
             self.faults.add("JavaScript", f"lost messages: {self.counts}")
 
 
-def restart(node: Node, others: List[Node]) -> None:
-    """Restarts one node as `aurora help drain` recommends."""
-    aurora("drain", "--data", node.data, "--notice", NOTICE_S)
-    assert node.process.wait(5) == 0
+def place_of(node: Node) -> Place:
+    host, port = node.http.rsplit(":", 1)
+    return host, int(port)
+
+
+def restart(node: Node, others: List[Node], balance: Balancer) -> None:
+    """Restarts one node as `aurora help drain` recommends. The notice lasts until the balancer has
+    reacted, which may take long, because it shares this process with many clients."""
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        draining = pool.submit(aurora, "drain", "--data", node.data, "--notice", 50)
+        wait_until(lambda: node.get("/ready").json().get("reason") == "leaving", 20, "the notice")
+        wait_until(lambda: place_of(node) not in balance.ready(), 20, "the balancer has noticed")
+        assert node.stop(30) == 0  # the signal ends the notice, and the drain continues
+        draining.result()
     node.start(others[:1])
-    aurora("--node", node.url(""), "status", "--wait", "--timeout", "60")
+    aurora("--node", node.url(""), "status", "--wait", "--min-nodes", len(others) + 1,
+           "--timeout", "60")  # fmt: skip
+
+
+def wait_settled(cluster: Cluster, balance: Balancer, websocket_count: int) -> None:
+    """The default notice of 15 s leaves time for this between two nodes; a short one may not."""
+    wait_until(lambda: len(balance.ready()) == len(cluster.nodes), 30, "all nodes are ready")
+    wait_until(lambda: cluster.metric("aurora_http_connects") >= websocket_count, 30,
+               "all clients are connected")  # fmt: skip
 
 
 def restart_all(cluster: Cluster, count: int, say: Callable[[str], None]) -> Faults:
     """Restarts all nodes with `count` clients, a third of each kind. Returns the faults."""
-    nodes, faults = cluster.nodes, Faults()
+    nodes, faults = cluster.nodes, Faults(say)
     ids = [f"{kind}-{i}" for i in range((count + 2) // 3) for kind in ("python", "web", "plain")]
     ids = ids[:count]
     urls = [node.url("") for node in nodes]
-    places = [(host, int(port)) for host, port in (node.http.rsplit(":", 1) for node in nodes)]
-    with balancer(places) as balance:
-        wait_until(lambda: len(balance.ready()) == len(nodes), 30, "all nodes are ready")
-        assert NOTICE_S > (FALL + 1) * ASK_S
+    with balancer(list(map(place_of, nodes))) as balance, contextlib.ExitStack() as running:
+        wait_settled(cluster, balance, 0)
         kinds = [
             PlainClients(balance.url, ids[2::3], ids, faults),
             PythonClients(urls, ids[0::3], ids, faults),
@@ -258,20 +283,21 @@ def restart_all(cluster: Cluster, count: int, say: Callable[[str], None]) -> Fau
         ]
         cluster.wait_everywhere(lambda node: len(node.peers()) == count, 60, "all are listed")
         say(f"{count} clients are there")
-        for kind in kinds:
+        for kind in reversed(kinds):
             kind.start()
+            running.callback(kind.stop)
         for node in nodes:
-            restart(node, [other for other in nodes if other is not node])
+            restart(node, [other for other in nodes if other is not node], balance)
+            wait_settled(cluster, balance, count - len(ids[2::3]))
             say(f"{node.name} was restarted; {len(faults.lines)} faults")
-        for kind in kinds:
-            kind.stop()
+        running.close()
         say(f"{[vars(kind).get('counts', vars(kind).get('lists')) for kind in kinds]}")
     return faults
 
 
-def started(folder: pathlib.Path, count: int) -> Cluster:
+def started(folder: pathlib.Path, count: int, *options: str) -> Cluster:
     """Starts nodes that keep their addresses when they restart."""
-    cluster = Cluster(folder, ["--http-connections-per-address", "4096"])
+    cluster = Cluster(folder, ["--http-connections-per-address", "4096", *options])
     for node in cluster.start(count):
         node.options += ["--bind", node.gossip, "--http", node.http]
     return cluster
@@ -290,7 +316,7 @@ def main() -> int:
             faults = restart_all(cluster, options.clients, lambda text: print(text, flush=True))
         finally:
             cluster.close()
-    print("\n".join(faults.lines) or "nobody has noticed anything")
+    print(f"{len(faults.lines)} faults" if faults.lines else "nobody has noticed anything")
     return 1 if faults.lines else 0
 
 

@@ -21,17 +21,25 @@ import harness
 import maintenance
 import python_stage  # noqa: F401  (makes aurora_p2p importable)
 from aurora_p2p import AuroraP2PClient, AuroraUnavailable
+from cpu_share import ONE_AT_A_TIME, larger_cpu_share
 from harness import wait_until
 
 pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
 
 
+@ONE_AT_A_TIME
 def test_clients_of_all_kinds_notice_no_restart(tmp_path: pathlib.Path) -> None:
-    cluster = maintenance.started(tmp_path, 3)
+    """Clients rightly give up on a node that gets no CPU for 2 s."""
+    cluster = maintenance.started(tmp_path, 3, "--log-level", "debug")
     try:
-        faults = maintenance.restart_all(cluster, 100, print)
+        with larger_cpu_share():
+            faults = maintenance.restart_all(cluster, 100, print)
     finally:
         cluster.close()
+        for node in cluster.nodes:  # only the debug level has `peer.down`, with the reason
+            lines = [line for line in node.log().splitlines()
+                     if " debug " not in line or " peer.down: " in line]  # fmt: skip
+            print(f"--- log of {node.name}", *lines, sep="\n")
     assert faults.lines == []
 
 
