@@ -22,6 +22,7 @@ sys.path[:0] = [str(folder) for folder in sorted(pathlib.Path(__file__).resolve(
 import crashes  # noqa: E402
 import harness  # noqa: E402
 import python_stage  # noqa: E402
+import releases  # noqa: E402
 from certificates import Authority  # noqa: E402
 from drivers import Driver  # noqa: E402
 
@@ -236,6 +237,9 @@ EXTENDED_FILE = re.compile(r"^pytestmark = \[?\s*pytest\.mark\.extended\(", re.M
 # The subjects of the add-ons that get no new features, and of the tools that test and measure.
 # Their extended tests are part of the release check.
 RARELY_CHANGED = {"agents", "jobs", "messaging", "proxy", "signalling", "tooling"}
+# Calls and rooms depend on direct messages and groups, so these tests of messaging run in CI.
+DIRECT_MESSAGES = {"test_connect", "test_direct_order", "test_groups", "test_large_messages",
+                   "test_mailbox_guards", "test_messages"}  # fmt: skip
 
 
 def pytest_ignore_collect(collection_path, config):
@@ -253,11 +257,16 @@ def pytest_runtest_setup(item):
     if item.get_closest_marker("release_check") and not item.get_closest_marker("extended"):
         pytest.fail("without the marker `extended`, `make test` runs this `release_check` test",
                     pytrace=False)
+    releases.refuses_intermediate = not item.get_closest_marker("release_check")
+
+
+def parameters_of(item):
+    return item.callspec.params if hasattr(item, "callspec") else {}
 
 
 def group_of(item):
     """The saved data of all releases would take longer than all other quick tests together."""
-    parameters = item.callspec.params if hasattr(item, "callspec") else {}
+    parameters = parameters_of(item)
     if item.path.stem == "test_saved_data" and "release" in parameters:
         return f"saved-{os.path.basename(parameters['release'])}"
     return item.path.stem
@@ -268,13 +277,24 @@ def minutes_of(item):
     return mark.kwargs.get("minutes", 0) if mark else 0
 
 
+def reason_for_release_check(item):
+    if not item.get_closest_marker("extended"):
+        return None
+    if item.path.parent.name in RARELY_CHANGED and item.path.stem not in DIRECT_MESSAGES:
+        return "tests code that rarely changes"
+    if any(isinstance(value, releases.Release) and value in releases.INTERMEDIATE
+           for value in parameters_of(item).values()):  # fmt: skip
+        return "builds an intermediate release"
+    return None
+
+
 @pytest.hookimpl(tryfirst=True)  # before xdist reads the marks that this adds
 def pytest_collection_modifyitems(items):
     """Groups run in parallel, and the tests of a group one after another. Each file is a group,
     unless its tests name others. The longest start first, since the last group runs alone."""
     items.sort(key=minutes_of, reverse=True)
     for item in items:
-        if item.path.parent.name in RARELY_CHANGED and item.get_closest_marker("extended"):
-            item.add_marker(pytest.mark.release_check("tests code that rarely changes"))
+        if reason := reason_for_release_check(item):
+            item.add_marker(pytest.mark.release_check(reason))
         if not item.get_closest_marker("xdist_group"):
             item.add_marker(pytest.mark.xdist_group(group_of(item)))

@@ -318,6 +318,7 @@ def test_a_node_says_when_it_is_open_to_all(cluster):
     assert "access.open" not in cluster.add("n1").log()
 
 
+@pytest.mark.release_check("builds an intermediate release")
 def test_nodes_of_the_release_before_understand_revocations_and_mind_no_list(start, cluster):
     """Release 1.1.0 knows revocations, but no token list."""
     old = program(RELEASES[1])

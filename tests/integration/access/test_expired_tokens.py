@@ -122,6 +122,7 @@ def test_any_node_reports_lists_and_revokes_an_expired_token(site):
 
 
 @pytest.mark.extended("builds an older release")
+@pytest.mark.release_check("builds an intermediate release")
 def test_a_node_of_1_9_0_skips_the_last_uses_in_its_file_and_in_notes(site):
     first = site.node
     first.stop()

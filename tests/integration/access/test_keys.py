@@ -223,6 +223,7 @@ def test_key_status_leads_through_the_change(cluster):
     assert not any(key in status(nodes[0], "--json") for key in (old, new))
 
 
+@pytest.mark.release_check("builds an intermediate release")
 def test_key_status_names_nodes_that_are_cut_off_gone_stopped_or_old(cluster):
     old, new = new_key(), new_key()
     cluster.options += ["--probe-interval", "0.2", "--suspicion-min", "0.5"]

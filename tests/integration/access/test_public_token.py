@@ -400,6 +400,7 @@ async def test_a_departed_recipient_is_unknown_if_the_token_may_read(cluster, pe
 
 
 @pytest.mark.extended("builds an older release")
+@pytest.mark.release_check("builds an intermediate release")
 async def test_a_node_of_1_8_0_grants_the_token_nothing_and_protects_visitors(cluster):
     async with Site(cluster) as site:
         cluster.program = program(next(one for one in RELEASES if one.version == "1.8.0"))

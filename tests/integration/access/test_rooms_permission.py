@@ -138,6 +138,7 @@ async def test_no_route_log_or_file_reveals_a_rooms_name(cluster):
 
 
 @pytest.mark.extended("builds an older release")
+@pytest.mark.release_check("builds an intermediate release")
 async def test_a_node_of_1_9_0_ignores_the_permission_and_keeps_the_token(cluster):
     async with Site(cluster) as site:
         token = site.token(*PAGE, "rooms")

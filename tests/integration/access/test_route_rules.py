@@ -271,6 +271,7 @@ async def test_a_pattern_allows_every_way_of_reaching_its_peers(cluster, right):
             await stage.settle()
 
 
+@pytest.mark.release_check("builds an intermediate release")
 def test_an_older_node_lets_a_token_with_a_pattern_send_nothing(cluster):
     release = program(RELEASES[3])
     stage = Stage(cluster)

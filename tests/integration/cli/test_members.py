@@ -164,6 +164,7 @@ def test_a_report_needs_the_token_that_its_node_needs(cluster: Any) -> None:
     assert report("nobody").status_code == 404
 
 
+@pytest.mark.release_check("builds an intermediate release")
 def test_old_nodes_are_queried_by_http_or_reported_with_their_release(cluster: Any) -> None:
     old = program(RELEASES[3])
     keys = harness.secret_file(cluster.folder / "keys", harness.aurora("key", "new"))

@@ -46,7 +46,8 @@ def shows(one, ending):
     return one.says("^=").endswith(ending)
 
 
-@pytest.mark.parametrize("is_old", [False, True])
+@pytest.mark.parametrize("is_old", [
+    False, pytest.param(True, marks=pytest.mark.release_check("builds an intermediate release"))])
 def test_cached_choice_follows_health_and_outlasts_the_node_and_the_lease(node, is_old):
     if is_old:
         node.replace(program(RELEASES[5])).wait_converged()

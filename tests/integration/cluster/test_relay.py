@@ -124,6 +124,7 @@ async def test_a_node_with_ipv4_and_one_with_ipv6(lan: Any, cluster: Cluster) ->
 
 
 @pytest.mark.parametrize("which", ["hub", "a"])
+@pytest.mark.release_check("builds an intermediate release")
 async def test_a_node_of_the_last_release(lan: Any, cluster: Cluster, which: str) -> None:
     """Two nodes (spokes) reach each other only through a third (the hub). A spoke of the last
     release works like a new one. A hub of that release does not relay, but keeps the spokes from

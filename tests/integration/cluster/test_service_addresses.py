@@ -203,6 +203,7 @@ def test_address_follows_the_machine_after_its_node_was_away(lan, tmp_path, even
         assert listed("check_paused") == [None, None if has_key else True]
 
 
+@pytest.mark.release_check("builds an intermediate release")
 def test_check_that_release_1_5_has_accepted_moves_to_the_listed_address(nodes):
     here, there = nodes
     current = here.program

@@ -61,6 +61,7 @@ def test_a_permanent_peer_with_a_failing_check(browser, cluster):
         browser.run("a_failing_permanent_peer_is_shown_as_such", cluster)
 
 
+@pytest.mark.release_check("builds an intermediate release")
 def test_warnings_of_a_node_that_the_browser_cannot_reach(browser, cluster, tmp_path):
     """n2 has another key, and its packets go to n1. `old` is a release without the warnings."""
     cluster.options = [*QUICK, "--key-file", key_file(tmp_path / "key")]

@@ -205,6 +205,7 @@ def test_visitor_cannot_forge_a_report(cluster: Cluster) -> None:
 
 @pytest.mark.uses_addons
 @pytest.mark.extended("needs an older release")
+@pytest.mark.release_check("builds an intermediate release")
 def test_older_node_hides_a_report_and_passes_it_on(cluster: Cluster, host: Host) -> None:
     (release,) = (one for one in releases.RELEASES if one.version == "1.9.0")
     new = cluster.add("n0", STRICT)

@@ -236,6 +236,7 @@ def test_accepted_message_follows_a_peer_whose_home_turns_messages_off(cluster):
     wait_until(lambda: received(origin, "kai") == ["kept"], 15, "the message is read")
 
 
+@pytest.mark.release_check("builds an intermediate release")
 async def test_older_node_is_refused_quickly_and_keeps_its_messages(cluster):
     cluster.program = program(next(one for one in RELEASES if one.version == "1.4.0"))
     old = cluster.add("old")

@@ -70,6 +70,7 @@ def mixed_pair(cluster, request):
     return cluster.nodes
 
 
+@pytest.mark.release_check("builds an intermediate release")
 async def test_direct_messages_are_stored_if_one_node_is_older(cluster, mixed):
     entry, home = mixed
     open_mailbox(cluster, home)

@@ -49,6 +49,7 @@ def test_only_permanent_hosts_and_lost_instances_are_problems(cluster: Cluster) 
 
 
 @pytest.mark.extended("needs an older release")
+@pytest.mark.release_check("builds an intermediate release")
 def test_older_release_accepts_an_ephemeral_member(cluster: Cluster) -> None:
     (release,) = (each for each in releases.RELEASES if each.version == "1.8.0")
     cluster.program = releases.program(release)

@@ -123,6 +123,7 @@ def test_second_crash_is_listed_everywhere_and_planned_restarts_are_not(cluster:
 
 
 @pytest.mark.extended("needs an older release")
+@pytest.mark.release_check("builds an intermediate release")
 def test_lone_node_remembers_its_crashes_across_a_rollback(node: Node) -> None:
     restart(node, node.kill)
     (old,) = (one for one in releases.RELEASES if one.version == "1.9.0")

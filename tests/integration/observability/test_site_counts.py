@@ -85,6 +85,7 @@ async def test_history_counts_refused_credentials_across_a_restart(cluster):
 
 
 @pytest.mark.extended("builds an earlier release")
+@pytest.mark.release_check("builds an intermediate release")
 async def test_history_with_calls_survives_a_rollback(cluster):
     old = next(release for release in RELEASES if release.version == "1.9.0")
     (node,) = cluster.start(1)

@@ -81,6 +81,7 @@ def test_make_install_and_the_steps_of_the_manual(host):
     assert host.sh("systemctl list-units -q --state=active 'aurora*'") == ""
 
 
+@pytest.mark.release_check("builds an intermediate release")
 def test_an_upgrade_is_undone_if_the_node_does_not_start_and_can_be_repeated(host, old_installer):
     install_old(host, old_installer)
     before = membership(host)

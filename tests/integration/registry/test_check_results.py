@@ -192,6 +192,7 @@ def test_invalid_option_is_rejected_by_name(cluster):
         assert done.returncode == 1 and words.split()[-1].split("=")[0] in done.stderr
 
 
+@pytest.mark.release_check("builds an intermediate release")
 def test_previous_release_reads_a_check_with_new_options(cluster, serve):
     node, old = cluster.start(2)
     old.replace(program(RELEASES[4]))

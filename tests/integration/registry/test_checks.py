@@ -79,6 +79,7 @@ def test_a_peer_is_as_healthy_as_its_page_says(cluster: Any, service: Service) -
     harness.wait_until(lambda: ids(home) == ["by-heartbeat", "web"], 8, "nobody renews the other")
 
 
+@pytest.mark.release_check("builds an intermediate release")
 def test_nodes_that_know_no_checks_hold_checked_peers(cluster: Any, service: Service) -> None:
     """An older node that takes over a checked peer does not check it, so the peer's health is
     unknown."""

@@ -476,6 +476,7 @@ async def test_frozen_node_delays_writes_once_and_is_named(cluster):
     wait_confirmed(node, 3)
 
 
+@pytest.mark.release_check("builds an intermediate release")
 def test_older_node_is_unconfirmed_and_delays_nothing(cluster):
     program = releases.program(next(one for one in releases.RELEASES if one.version == "1.4.0"))
     node = start(cluster, 2)[0]

@@ -130,6 +130,7 @@ def test_dns_traefik_and_both_clients_choose_by_the_same_rule(cluster, page):
             client.wait_for("web", timeout=0.2)
 
 
+@pytest.mark.release_check("builds an intermediate release")
 def test_a_report_needs_the_lease_token_and_survives_the_home_node(cluster):
     home, other, old = cluster.start(3)
     old.replace(program(RELEASES[3]))

@@ -229,6 +229,7 @@ def test_only_administrators_write_and_keys_rotate(cluster: Cluster,
 
 
 @pytest.mark.extended("builds older releases")
+@pytest.mark.release_check("builds an intermediate release")
 def test_entries_survive_a_rollback(cluster: Cluster) -> None:
     """1.6.0 is the last release that carries the entries without reading them."""
     old = next(one for one in releases.RELEASES if one.version == "1.6.0")

@@ -172,6 +172,7 @@ def test_older_node_serves_only_without_it(cluster, release, is_orphan):
     wait_listed([older], {**wanted, "large": {}})
 
 
+@pytest.mark.release_check("builds an intermediate release")
 def test_older_seed_does_not_make_it_serve(cluster):
     register(cluster.start(1)[0], "large")
     cluster.program = program(RELEASES[5])
@@ -182,6 +183,7 @@ def test_older_seed_does_not_make_it_serve(cluster):
     assert older.get("/v1/peers/large").status_code == 503
 
 
+@pytest.mark.release_check("builds an intermediate release")
 def test_static_service_waits_for_the_upgrade(cluster):
     cluster.program = program(RELEASES[5])
     older = cluster.add("older")

@@ -49,6 +49,7 @@ def test_javascript_client_registers_a_permanent_peer(node):
 
 
 @pytest.mark.extended("builds an older release")
+@pytest.mark.release_check("builds an intermediate release")
 def test_flag_survives_a_rollback_in_which_the_record_changes(cluster):
     previous = program(next(one for one in RELEASES if one.version == "1.6.0"))
     home, older = cluster.start(2)

@@ -170,6 +170,7 @@ def test_saved_orphan_keeps_its_maintenance_and_its_paused_check(network, port):
         wait_for(node, "web", maintenance=True, check=f"tcp://127.0.0.1:{port}", check_paused=True)
 
 
+@pytest.mark.release_check("builds an intermediate release")
 def test_release_1_4_reads_the_maintenance_of_an_adopted_peer(cluster, port):
     home, other = cluster.start(2)
     cluster.program = program(RELEASES[4])
@@ -237,6 +238,7 @@ def test_large_mailbox_is_read_once_and_in_order_on_another_node(cluster):
 
 
 @pytest.mark.uses_addons
+@pytest.mark.release_check("builds an intermediate release")
 def test_reader_alternates_between_this_release_and_1_4(cluster):
     new = cluster.add("new")
     cluster.program = program(RELEASES[4])

@@ -9,7 +9,9 @@ from aurora_p2p import AuroraP2PClient
 from harness import aurora, ended, secret_file, wait_until
 from releases import RELEASES, program
 
-WITH_RELEASE = pytest.param(True, marks=pytest.mark.extended("builds an older release"))
+WITH_RELEASE = pytest.param(True, marks=[
+    pytest.mark.extended("builds an older release"),
+    pytest.mark.release_check("builds an intermediate release")])
 
 
 def start(node, service, **fields):

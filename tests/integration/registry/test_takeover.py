@@ -491,6 +491,7 @@ def test_taken_over_static_service_can_be_removed(keyed, serve, remover):
     wait_removed(other, "db")
 
 
+@pytest.mark.release_check("builds an intermediate release")
 def test_node_of_release_1_4_keeps_its_static_services(keyed, serve):
     server = serve()
     home, other = keyed.plan(2)

@@ -97,6 +97,7 @@ def test_srv_records_and_traefik_have_the_weight(cluster):
         ]
 
 
+@pytest.mark.release_check("builds an intermediate release")
 def test_older_node_shows_decisions_but_cannot_hold_a_weight(cluster):
     home, older = cluster.start(2)
     older.replace(program(next(one for one in RELEASES if one.version == "1.5.0")))

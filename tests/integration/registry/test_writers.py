@@ -49,6 +49,7 @@ def test_thawed_node_refuses_only_abandoned_writes(cluster):
 
 
 @pytest.mark.extended("builds older releases")
+@pytest.mark.release_check("builds an intermediate release")
 def test_maintenance_survives_an_upgrade_and_a_rollback(cluster):
     nodes = [cluster.add(name) for name in "ab"]
     current = nodes[0].program
@@ -124,6 +125,7 @@ def test_deregistration_survives_new_keys_for_the_whole_cluster(cluster, tmp_pat
 
 
 @pytest.mark.extended("builds older releases")
+@pytest.mark.release_check("builds an intermediate release")
 def test_quick_changes_of_maintenance_all_apply_beside_a_member_of_release_1_4(cluster):
     """That release makes `seq` count milliseconds, which is too coarse for stamps."""
     node = cluster.add("a")

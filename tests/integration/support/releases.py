@@ -38,6 +38,9 @@ RELEASES = [
 ]
 TODAY = Release("today", "")
 PROGRAMS = ("aurora-node", "aurora")
+# CI builds only the oldest and the latest release. The release check has the tests of these.
+INTERMEDIATE = RELEASES[1:-1]
+refuses_intermediate = False  # conftest.py sets this for the tests of CI
 
 
 def rolling_steps(old: Release) -> List[Release]:
@@ -89,6 +92,8 @@ def program(
     needs the marker `extended`. Comparisons of speed or memory need `is_optimised`."""
     if release == TODAY:
         return BUILD / name
+    if release in INTERMEDIATE and refuses_intermediate:
+        pytest.fail(f"a test that builds {release.version} needs the marker `release_check`")
     if not (ROOT / ".git").exists():
         pytest.skip("releases are built from the git history, and this tree has none")
     kept = BUILD / "releases" / (release.commit + ("-O2" if is_optimised else "")) / name

@@ -92,6 +92,7 @@ def test_nodes_are_replaced_one_by_one_and_nothing_is_lost(
         assert all(client.renew(peer) for peer in client.there()), "each lease is known, and token"
 
 
+@pytest.mark.release_check("builds an intermediate release")
 def test_older_nodes_believe_why_a_killed_one_is_accused(cluster: Cluster) -> None:
     """Newer nodes add to an accusation that the victim's host refuses packets. 1.1.0 ignores that,
     and takes longer to declare the death."""
@@ -107,6 +108,7 @@ def test_older_nodes_believe_why_a_killed_one_is_accused(cluster: Cluster) -> No
         assert not REFUSALS.findall(node.get("/metrics").text)
 
 
+@pytest.mark.release_check("builds an intermediate release")
 def test_a_full_disk_is_told_to_all_and_older_nodes_skip_that(cluster: Cluster) -> None:
     """A directory blocks the file that the node wants to write, which has the effect of a full
     disk."""
@@ -156,6 +158,7 @@ async def test_peers_at_nodes_of_the_last_release_get_large_messages_and_jobs(
             assert ask(here, there.name, given=given)[0] == given
 
 
+@pytest.mark.release_check("builds an intermediate release")
 def test_status_names_an_older_member_until_it_has_left_or_is_forgotten(cluster: Cluster) -> None:
     cluster.options += ["--probe-interval", "0.2", "--suspicion-min", "0.5"]
     new, old = cluster.start(2)
