@@ -206,15 +206,17 @@ endif
 # Checking Criterion's macros for undefined behaviour would make compiling take half as long again.
 $(CASES): private OPTIMISE += -fno-sanitize=undefined
 IN_BUILD := AURORA_BUILD=$(call quoted,$(abspath $(BUILD)))
-RUN      := $(IN_BUILD) tests/run
+RUN       = $(IN_BUILD) tests/run
 
 # Between them, `test`, `test-all` and `release-check` run every test (tests/README.md).
+# With TESTED_BUILD, the integration tests of `test` run the programs of another build.
+test: IN_BUILD := AURORA_BUILD=$(call quoted,$(abspath $(or $(TESTED_BUILD),$(BUILD))))
 test: all $(UNIT) $(SCENARIO)
 	$(Q)$(RUN) --only quick tests/integration $(SCENARIO) $(UNIT)
 # The programs that may have extended tests. Compiling the others would take a minute.
 EXTENDED := $(foreach a,scenario $(AREAS),\
     $(if $(shell grep -l _extended /dev/null $(call named,$(a),test)),$(BUILD)/tests/test_$(a)))
-test-all: build-integration $(EXTENDED)
+test-all: build-extended $(EXTENDED)
 	$(Q)$(RUN) --only extended $(if $(RETRY),--retry) tests/integration $(EXTENDED)
 # Criterion itself leaks memory if tests with time limits run at once, which sanitizers report.
 # The largest program then runs as two halves, so that it does not end long after the others.
@@ -238,9 +240,12 @@ compatibility: all releases # needs root
 release-check: # needs root; STEPS="NAME..."
 	$(Q).ci/release $(STEPS)
 build-tests: $(UNIT) $(SCENARIO)
-build-integration: all static releases $(BUILD)/tests/bench/asker $(BUILD)/bench-pages
+build-extended: all static ci-releases $(BUILD)/tests/bench/asker $(BUILD)/bench-pages
+build-integration: build-extended releases
 # A test would build a missing release itself, but the compiler would then delay the other tests.
-releases: packages
+ci-releases: packages
+	$(Q)$(IN_BUILD) tests/releases/build --ci
+releases: ci-releases
 	$(Q)$(IN_BUILD) tests/releases/build
 
 asan:     SET = address
@@ -256,8 +261,9 @@ sanitize: packages
 	$(if $(ONLY),$(Q)tests/run --jobs 1 $(SANITIZED))
 build-sanitized: packages
 	$(Q)$(MAKE) $(FUZZED) $(SANITIZED) fuzz-build
-test-sanitized: packages
+sanitized-programs: packages
 	$(Q)$(MAKE) $(FUZZED) all
+test-sanitized: sanitized-programs
 	$(Q)AURORA_BUILD=$(call quoted,$(abspath $(BUILD)-fuzz)) \
 	    tests/run --only quick tests/integration
 clang: packages
@@ -457,6 +463,7 @@ help:
     sim-determinism sim-grid sim-mutants build-sanitized test-systemd test-no-addons compatibility \
     guards mutants screenshots reference bench bench-quick bench-page figures bench-programs \
     bench-public bench-packages deb static packages clean help test-sanitized sim-explore \
-    build-integration releases site sim-restore test-wasm
+    build-integration build-extended releases ci-releases sanitized-programs site sim-restore \
+    test-wasm
 .SECONDARY:
 -include $(shell find $(BUILD) -name '*.d' -type f 2>/dev/null)

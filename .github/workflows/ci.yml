@@ -16,7 +16,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        job: [extended, compatibility, fresh, simulations, rust, sanitizers, fuzzers, lint]
+        job: [fresh, extended, compatibility, simulations, rust, sanitizers, fuzzers, lint]
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     container:

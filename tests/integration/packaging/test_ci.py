@@ -3,6 +3,7 @@
 
 import os
 import pathlib
+import re
 import shutil
 
 import pytest
@@ -46,6 +47,18 @@ def test_failed_job_fails_the_run_and_later_jobs_still_run(tmp_path):
     assert done.returncode == 1
     assert "ci: fresh FAILED" in done.stdout and "ci: fuzzers passed" in done.stdout
     assert "no job 'fuzz'" in run(script, "fuzz", status=2)
+
+
+@pytest.mark.parametrize("system", ["bookworm", "trixie"])
+def test_quick_integration_tests_run_once_with_sanitizers(tmp_path, system):
+    for name in (".ci/packages", ".ci/fresh", ".ci/tmpfs", "make"):
+        write(tmp_path / name, '#!/bin/sh\necho "$@"\n')
+    write(tmp_path / "os-release", f"VERSION_CODENAME={system}\n")
+    script = shutil.copy(ROOT / ".ci/run", tmp_path / ".ci")
+    output = run(script, "fresh", "sanitizers",
+                 env={**with_programs_of(tmp_path), "OS_RELEASE": str(tmp_path / "os-release")})
+    assert re.findall("--programs build-fuzz|test-sanitized", output) == [
+        {"bookworm": "--programs build-fuzz", "trixie": "test-sanitized"}[system]]
 
 
 def test_summary_has_the_ten_slowest_files_of_each_job(tmp_path):
@@ -94,6 +107,8 @@ def repository(tmp_path):
     write(tmp_path / "tests/integration/cli/middle.py", "import helper\n")
     write(tmp_path / "tests/integration/jobs/test_jobs.py", "from middle import thing\n")
     write(tmp_path / "monitoring/alerts.yml", "groups: []\n")
+    for pattern in re.sub("[#:].*", "", (ROOT / "tests/changed.txt").read_text()).split():
+        write(tmp_path / f"{pattern}~")  # or the row could never apply
     for name in ("changed", "changed.txt"):
         shutil.copy(ROOT / "tests" / name, tmp_path / "tests")
     for words in (["init"], ["add", "."], ["commit", "-m", "base"], ["tag", "base"]):
@@ -139,8 +154,41 @@ def test_what_the_public_site_uses_selects_its_tests(repository, path):
     assert "docs" in selected(repository)
 
 
+@pytest.mark.parametrize("path", [
+    "gossip/wire/wire.h", "node/storage/snapshot.c", "node/observability/crashes.c",
+    "addons/messaging/node/messages/message_note.c", "addons/jobs/scheduler/note.h",
+    "tools/containers/report.c", "tests/vectors/released.txt",
+])
+def test_change_of_a_format_selects_all_upgrades(repository, path):
+    assert (ROOT / path).exists()
+    write(repository / path)
+    assert selected(repository) == SUBJECTS
+
+
+@pytest.mark.parametrize("name", ["room.py", "transfers.py"])
+def test_pythons_rooms_and_transfers_select_the_guides(repository, name):
+    write(repository / "clients/python/aurora_p2p" / name)
+    assert "docs" in selected(repository)
+
+
+def test_every_row_of_the_table_can_apply():
+    run(ROOT / "tests/changed", "--list", "HEAD")
+
+
+@pytest.mark.parametrize("table, cause", [
+    ("monitoring/ : dns\nmonitoring/alerts : cli", "monitoring/ comes first"),
+    ("monitoring/ : dns\n*.md monitoring/ : cli", "monitoring/ comes first"),
+    ("monitoring/ : dns\nmonitor/ : cli", "it matches no file"),
+    ("monitoring/ : dns\ntests/integration/dns/ : cli", "it matches no file"),
+])
+def test_row_that_can_never_apply_is_an_error(repository, table, cause):
+    write(repository / "tests/changed.txt", table)
+    error = run(repository / "tests/changed", "--list", "base", status=1)
+    assert re.search(f"changed.txt:2: .* can never apply, because {cause}", error)
+
+
 def test_moved_file_selects_the_tests_of_both_folders(repository):
-    git(repository, "mv", "monitoring", "deploy")
+    git(repository, "mv", "monitoring/alerts.yml", "deploy")
     git(repository, "commit", "-m", "move")
     assert {"observability", "packaging"} <= set(selected(repository))
 

@@ -13,7 +13,7 @@ GROUP_MAX = 12
 # Steps of other targets, and targets that another one's line mentions.
 UNLISTED = {"FORCE", "help", "packages", "releases", "man", "uninstall", "asan", "ubsan",
             "bench-packages", "bench-programs", "build-integration", "build-sanitized",
-            "build-tests", "fuzz-build"}
+            "build-tests", "fuzz-build", "build-extended", "ci-releases", "sanitized-programs"}
 
 
 def make(*words: str) -> str:
