@@ -132,6 +132,7 @@ def test_busy_relay_restarts_a_day_after_its_update(lab: Lab, host: PublicHost) 
 
 
 def test_monitor_follows_the_node_and_the_relay(lab: Lab, host: PublicHost) -> None:
+    assert host.hourly_run() == 0
     wait_for_monitor(lab, 200)
     host.sh("systemctl stop aurora")
     wait_for_monitor(lab, 503)
@@ -141,7 +142,8 @@ def test_monitor_follows_the_node_and_the_relay(lab: Lab, host: PublicHost) -> N
     host.sh("systemctl stop aurora-turn")
     wait_for_monitor(lab, 503)
     host.sh("systemctl start aurora-public.timer")
-    assert host.hourly_run() == 8  # its result must not outlast the fault
+    wait_until(lambda: "failed" in host.sh("systemctl is-failed aurora-public || true"), TIMEOUT_S,
+               "the timer's check has failed")  # its result must not outlast the fault
     host.sh("systemctl start aurora-turn")
     wait_for_monitor(lab, 200)
     host.sh("systemctl stop aurora-public.timer")
