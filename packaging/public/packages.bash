@@ -19,9 +19,7 @@ service_is_unconfigured() { # PACKAGE
     [[ $sums == *" ${DEBIAN_CONFIGS[$1]}"* ]] && md5sum -c --status <<<"$sums" 2>/dev/null
 }
 
-# Removing a package masks its service too, but installing it again would lift that mask.
 service_mask() { # PACKAGE
-    DPKG_MAINTSCRIPT_PACKAGE=$1 deb-systemd-helper unmask "$1.service" 2>/dev/null || true
     systemctl -q disable "$1.service" 2>/dev/null || true
     systemctl -q mask "$1.service" 2>/dev/null || fail "cannot mask $1.service"
     ! systemctl -q is-active "$1.service" || systemctl -q stop "$1.service"

@@ -56,7 +56,7 @@ def test_installed_packages_never_start_their_services(lab: Lab) -> None:
         assert debian_packages.states(host, name) == ["masked", "inactive"]
         assert f"sudo systemctl unmask {name}" in output
 
-    # Removing a package masks its service, and installing it again would lift that mask.
+    # A configuration that was left behind does not make the package the operator's own.
     host.sh("systemctl unmask coturn && apt-get remove -y coturn")
     host.sh("echo '# mine' >>/etc/turnserver.conf")
     host.public(f"up {NAME} --behind-proxy", 8)
