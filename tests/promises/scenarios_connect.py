@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import signal
 from socket import SO_RCVBUF, SOL_SOCKET
 
@@ -12,7 +13,7 @@ from recorder import TIMEOUT_S, Recorder
 
 ADDRESS = {"address": "192.0.2.1", "port": 1}
 # More than the node's send queue and the kernel's buffers hold together.
-FLOOD_MIB = 24
+FLOOD_MIB = 28
 
 
 async def leases(record: Recorder, cluster: Cluster) -> None:
@@ -150,8 +151,10 @@ async def groups(record: Recorder, cluster: Cluster) -> None:
     # Linux would otherwise grow this buffer until it holds the whole flood.
     slow.socket.transport.get_extra_info("socket").setsockopt(SOL_SOCKET, SO_RCVBUF, 1 << 18)
     await slow.request("join", "joined", group="flood", id="1")
-    for _ in range(FLOOD_MIB):
+    for count in range(FLOOD_MIB):
         await writer.request("publish", "published", group="flood", data="x" * (1 << 20), id="5")
+        if count % 6 == 5:  # the node closes a connection that reads nothing for 20 seconds
+            slow.unread.append(json.loads(await asyncio.wait_for(slow.socket.recv(), 120)))
     missed = asyncio.ensure_future(asyncio.wait_for(slow.receive("missed"), 120))
     while not missed.done():  # the node reports the gap before the next message that fits
         await writer.request("publish", "published", group="flood", data=1, id="6")
