@@ -38,15 +38,6 @@ certificate_request() { # FOLDER
         acme_run --register && acme_run --cron --alias site --domain "$names"
 }
 
-# An authority may reject any nonce (RFC 8555, section 6.5). Debian 12's dehydrated then gives up.
-certificate_request_with_retries() { # FOLDER LOG
-    for _ in {1..20}; do
-        ! certificate_request "$1" >"$2" 2>&1 || return 0
-        grep -q 'acme:error:badNonce' "$2" || break
-    done
-    return 1
-}
-
 # The timer soon repeats a failed check, but authorities allow only a few failures in an hour.
 certificate_must_wait() { # LOG
     [[ ${TRIGGER_UNIT-} == aurora-public.timer && $(find "$1" -mmin -55 2>/dev/null) ]]
@@ -56,7 +47,7 @@ certificate_renew() {
     local folder cause log=$STATE/acme.log
     folder=$(acme_folder)
     if ! certificate_is_current "$folder/certs/site/cert.pem" && ! certificate_must_wait "$log" &&
-        ! certificate_request_with_retries "$folder" "$log"; then
+        ! certificate_request "$folder" >"$log" 2>&1; then
         cause=$(grep -m 1 '"detail"' "$log" || grep -m 1 ERROR "$log" || tail -n 1 "$log")
         warn "no certificate from $acme: ${cause#*\"detail\"??}"
         warn "this host must reach that URL, every A and AAAA record of $name must lead to the" \
