@@ -102,7 +102,7 @@ address_follow() {
     public_ip=$wanted
     private=$(placeholder_value PRIVATE_IP)
     [[ $wanted != "$old" ]] || ! grep -qxF "relay-ip=$private" "$CONFIG/turnserver.conf" || return 0
-    echo "Applying this host's new address: $wanted (on its interface: $private)"
+    echo "An address has changed: the site publishes $wanted, and the relay binds to $private"
     relay_write
     relay_control_if_changed try-restart
     if [[ $wanted != "$old" ]]; then

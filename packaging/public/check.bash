@@ -21,7 +21,11 @@ probe_https() {
     reply=$(visit /v1/ice -w '\n%{http_code}') || status=$?
     case $status in
     0) ;;
-    7 | 28) echo "${reply%%$'\n'*}. Behind NAT, $NO_HAIRPINNING" && return 1 ;; # no connection
+    7 | 28) # no connection
+        echo "${reply%%$'\n'*}. If this host has a new address, correct the A record. Behind NAT," \
+            "$NO_HAIRPINNING"
+        return 1
+        ;;
     *) echo "${reply%%$'\n'*}" && return 1 ;;
     esac
     jq -ce 'select(.ice_servers)' <<<"${reply%$'\n'*}" 2>/dev/null | grep . && return
@@ -53,9 +57,9 @@ stun_responds() { # ADDRESS PORT
 
 probe_stun() {
     local address
-    read -r address _ < <(getent ahostsv4 "$host") || { echo "no A record" && return 1; }
+    address=$(lookup "$host") && is_private "$address" || address=$public_ip
     echo "no response; open UDP port 3478, and leave \`stun\` in $NODE_CONF as \`up\` sets it"
-    stun_responds "$address" 3478
+    stun_responds "${address%% *}" 3478
 }
 
 probe_relay() { # URL ICE_RESPONSE
@@ -104,7 +108,6 @@ report_probe() { # TITLE PROBE...
 run_probes() {
     local cause ice url
     cause=$(with_retries probe_address) || { echo "FAILED  address: $cause" && return; }
-    echo "ok      address"
     report_probe certificate probe_certificate
     ice=$(with_retries probe_https) || { echo "FAILED  HTTPS: $ice" && return; }
     echo "ok      HTTPS"
@@ -115,6 +118,7 @@ run_probes() {
             report_probe "$url" probe_relay "$url" "$ice" &
         done < <(relay_urls "$ice" | sort -u)
     } | sort -b -k 2
+    report_probe address probe_address # the name may have changed while the probes used it
 }
 
 # After a failure, the timer repeats the check until it passes, so that the monitor recovers with

@@ -49,6 +49,7 @@ def test_installed_packages_never_start_their_services(lab: Lab) -> None:
     add_program(host, "/run/bin/curl", SPOILING_CURL)
     host.public(UP)
     assert int(host.sh("wc -l </run/nonces")) > 5
+    assert (lab.folder / "pebble/env.log").read_text().count("Added order") == 1
     debian_packages.update(host, "2.6.1")
     output = host.public("down")
     host.reboot()
@@ -148,6 +149,23 @@ def test_check_finds_closed_stun_and_warns_of_the_own_firewall(lab: Lab) -> None
     assert host.sh("nft list table inet own") == rules
     with host.closed("udp dport 3478"):
         assert re.findall(r"FAILED  (\w+)", host.public("check", 8)) == ["stun"]
+
+
+@SLOW
+def test_check_fails_if_the_record_is_corrected_while_it_runs(lab: Lab) -> None:
+    host = lab.installed_host()
+    host.public(UP)
+    host.sh("systemctl stop aurora-public.timer")
+    host.move_to("203.0.113.77")
+    add_program(host, "/run/bin/openssl", f"""#!/bin/sh
+        [ "$1" != s_client ] || echo "$(sed 's/.* {NAME}/{host.address} {NAME}/' /etc/hosts)" \\
+            >/etc/hosts
+        exec /usr/bin/openssl "$@"
+        """)
+    assert re.findall(r"FAILED  (\w+)", host.public("check", 8)) == ["stun", "address"]
+    lab.change_record(NAME, host.address)  # for the visitor too
+    assert host.hourly_run() == 0
+    assert lab.allocate(host).address[0] == host.address
 
 
 @SLOW
