@@ -2,7 +2,7 @@
 /* negotiation.js - the state machine that sets up one RTCPeerConnection, and keeps it working */
 import { AuroraError, isNodeFault } from './error.js';
 import { END_CLOSED, END_NEGOTIATION_FAILED, END_NO_PATH, END_UNKNOWN_SESSION, resolveExtensionIds,
-         summarize, winsCollision, withRole } from './signals.js';
+         summarize, winsCollision, withCheckPriority, withRole } from './signals.js';
 import { NamedTimers } from './timers.js';
 
 /* How long a description waits for candidates, which would otherwise need a message each. */
@@ -22,8 +22,9 @@ const IGNORED_DELIVERIES = 3;
 /* How long an interrupted connection may search for a path: in total, and for each ICE restart. */
 const RECOVERY_MS = 30000;
 const RESTART_MS = 6000;
-/* How far Firefox's new candidates are ahead of its connectivity checks. */
-const HEAD_START_MS = 600;
+/* In an ICE restart with Firefox, how long candidates are awaited and repeated. This allows for
+ * three repetitions, and bounds the delay of a restart that can work without candidates. */
+const CANDIDATES_MS = 10000;
 
 /**
  * @typedef {import('./signals.js').Description} Description
@@ -67,6 +68,9 @@ export const droppedError = (peerId) =>
  * 5. A connection never outlives its other half, which its fingerprint identifies.
  * 6. The callee's application gets the connection with the first channel. An offer that overtakes
  *    that channel waits for it, or the application would miss the offer's `track` events.
+ * 7. Firefox ends the call if a restart finds no path, even while the old path works, and allows
+ *    only 5 s for the other side's first candidate. So it applies the answer only once it has that
+ *    candidate, and both sides repeat their candidates although they have a path.
  */
 export class Negotiation {
   /** @type {'queued' | 'connecting' | 'connected' | 'interrupted' | 'ended'} */
@@ -103,6 +107,10 @@ export class Negotiation {
   #candidates = [];
   /** Set while a description waits for candidates. @type {(() => void) | null} */
   #finishGathering = null;
+  /** Received messages that wait for their turn in #tasks. @type {Set<Signal>} */
+  #queued = new Set();
+  /** Set while a restart waits for the other side's candidate. @type {(() => void) | null} */
+  #onQueued = null;
   /** Messages whose last transmission has failed. @type {WeakSet<Signal>} */
   #unsent = new WeakSet();
   /** @type {AuroraError | null} */
@@ -158,15 +166,23 @@ export class Negotiation {
     this.#onChange();
   }
 
-  /* --- Rounds (rules 1, 2, 5 and 6) ---------------------------------------------------------- */
+  /* --- Rounds (rules 1, 2, 5, 6 and 7) ------------------------------------------------------- */
 
   /** @param {Signal} signal */
-  receive({ description, round, candidate, end }) {
-    if (end !== undefined) this.#onPeerEnd(end);
-    else if (description) this.#enqueue(() => this.#onDescription(description, round));
-    /* A candidate may be unusable, or of another round, while other candidates work. */
-    else if (candidate)
-      this.#enqueue(() => this.connection.addIceCandidate(candidate).catch(() => {}));
+  receive(signal) {
+    const { description, round, candidate, end } = signal;
+    if (end !== undefined) {
+      this.#onPeerEnd(end);
+      return;
+    }
+    this.#queued.add(signal);
+    this.#onQueued?.();
+    this.#enqueue(async () => {
+      this.#queued.delete(signal);
+      if (description) await this.#onDescription(description, round);
+      /* A candidate may be unusable, or of another round, while other candidates work. */
+      else if (candidate) await this.connection.addIceCandidate(candidate).catch(() => {});
+    });
   }
 
   async #offerIfNeeded() {
@@ -260,12 +276,19 @@ export class Negotiation {
     if (restarts) await this.#addRelays();
     await this.#applyRemote(offer, restarts);
     this.#needsOffer = false; /* the connection reports again what this round does not cover */
-    await this.#describe((description) => {
-      this.#answer = { session: this.session, description, round: this.#completedRounds + 1 };
+    const round = this.#completedRounds + 1;
+    /** @param {Description} description */
+    const send = (description) => {
+      this.#answer = { session: this.session, description, round };
       this.#completeRound(restarts);
       this.#transmit([this.#answer]);
-    });
-    if (restarts) await this.#giveHeadStart();
+    };
+    if (restarts && this.#defersAnswers) {
+      const { sdp = '' } = await this.connection.createAnswer();
+      send({ type: 'answer', sdp });
+      await this.#awaitCandidate(round);
+      await this.connection.setLocalDescription({ type: 'answer', sdp });
+    } else await this.#describe(send);
   }
 
   /** @param {Signal} offer @param {Description} answer */
@@ -273,10 +296,10 @@ export class Negotiation {
     const restarts = this.#beginRound(answer);
     if (offer.round !== 1) await this.connection.setLocalDescription(offer.description);
     this.#needsOffer = false;
+    if (restarts && this.#defersAnswers) await this.#awaitCandidate(this.#completedRounds + 1);
     await this.#applyRemote(answer, restarts);
     if (offer.relays) this.#awaitPath(PATH_MS[offer.relays]);
     this.#completeRound(restarts);
-    if (restarts) await this.#giveHeadStart();
   }
 
   /** @param {Description} received @returns {boolean} whether the round restarts ICE */
@@ -288,6 +311,8 @@ export class Negotiation {
     if (restarts) {
       this.#needsRestart = false;
       this.#candidates = [];
+      if (this.#isFirefox || summarize(received).isFirefox)
+        this.#timers.set('search', CANDIDATES_MS, () => {});
     }
     return restarts;
   }
@@ -298,11 +323,29 @@ export class Negotiation {
     return this.connection.setRemoteDescription(description);
   }
 
-  /** Delays the other side's new candidates, and so our checks. If a check overtakes its candidate,
-   * Chromium prefers a path to our old port, and Firefox drops the data on that path. */
-  async #giveHeadStart() {
-    if (summarize(this.connection.localDescription).isFirefox)
-      await new Promise((resolve) => this.#timers.set('pause', HEAD_START_MS, () => resolve(null)));
+  get #isFirefox() {
+    return summarize(this.connection.localDescription).isFirefox;
+  }
+
+  /** Clients before 1.10.0 would not expect the repeated answer. */
+  get #defersAnswers() {
+    return this.#isFirefox && this.peerSendsRounds;
+  }
+
+  /** Waits until the other side has sent a candidate of this restart, or has begun a later round.
+   * @param {number} restartRound */
+  async #awaitCandidate(restartRound) {
+    const { ufrag, hasCandidates } = summarize(this.remoteDescription);
+    /** @param {Signal} signal */
+    const isAwaited = ({ candidate, round = 0 }) =>
+      (candidate ? (candidate.usernameFragment ?? ufrag) === ufrag : round > restartRound);
+    await new Promise((resolve) => {
+      this.#timers.set('candidate', CANDIDATES_MS, () => resolve(null));
+      this.#onQueued = () => (hasCandidates || [...this.#queued].some(isAwaited)) && resolve(null);
+      this.#onQueued();
+    });
+    this.#timers.clear('candidate');
+    this.#onQueued = null;
   }
 
   /** @param {boolean} hasRestarted */
@@ -322,9 +365,10 @@ export class Negotiation {
   get #outstanding() {
     const signals = this.#offer ? [this.#offer] : [];
     const isFirstAnswer = this.state === 'connecting' && !this.peerSendsRounds;
-    if (this.#answer && (isFirstAnswer || this.#unsent.has(this.#answer)))
+    /* While a restart waits, a repeated offer stays queued, and cannot replace a lost answer. */
+    if (this.#answer && (isFirstAnswer || this.#onQueued || this.#unsent.has(this.#answer)))
       signals.unshift(this.#answer);
-    const isSearching = !this.#hasPath && !this.#needsRestart;
+    const isSearching = (!this.#hasPath || this.#timers.has('search')) && !this.#needsRestart;
     return [...signals, ...this.#candidates.filter((one) => isSearching || this.#unsent.has(one))];
   }
 
@@ -348,7 +392,8 @@ export class Negotiation {
   async #transmit(signals) {
     if (this.state === 'ended') return false;
     await Promise.all(signals.map(async (signal) => {
-      const error = await this.#environment.transport.send(this.peerId, signal)
+      const sent = this.#isFirefox ? withCheckPriority(signal) : signal;
+      const error = await this.#environment.transport.send(this.peerId, sent)
         .then(() => null, (failure) => failure);
       this.#unsent[error ? 'add' : 'delete'](signal);
       if (!signal.description) return;

@@ -17,6 +17,10 @@ export const END_CLOSED = 'closed';
 export const END_UNKNOWN_SESSION = 'unknown session';
 export const END_NEGOTIATION_FAILED = 'negotiation failed';
 export const END_NO_PATH = /(^|: )no network path to /;
+/* The parts of a check's priority (RFC 8445, section 5.1.2): its type, and the bits in which
+ * Firefox encodes the interface and the component. The bits between rank the STUN servers. */
+const PEER_REFLEXIVE_PRIORITY = 110 << 24;
+const INTERFACE_BITS = 0xffe0ff;
 
 /** Returns the well-formed fields of another peer's message.
  * @param {any} received has a session @returns {Signal} */
@@ -44,6 +48,7 @@ export function summarize(description) {
     ufrag: /^a=ice-ufrag:(\S+)/m.exec(sdp)?.[1],
     role: /^a=setup:(\S+)/m.exec(sdp)?.[1],
     isFirefox: /^o=mozilla/m.test(sdp),
+    hasCandidates: /^a=candidate:/m.test(sdp),
     sectionCount: sdp.match(/^m=/gm)?.length ?? 0,
   };
 }
@@ -53,6 +58,20 @@ export function summarize(description) {
  * @param {Description} description @param {string} role @returns {Description} */
 export function withRole({ type, sdp }, role) {
   return { type, sdp: sdp.replace(/^a=setup:\S+/gm, `a=setup:${role}`) };
+}
+
+/** Gives Firefox's direct UDP candidates the priority that its connectivity checks state. Chromium
+ * ranks a path by whichever arrives first: a check, the host candidate or the server-reflexive one.
+ * If it ranks a restart's path below the old one, it never uses it, and keeps sending to Firefox's
+ * old port, which drops the data. @param {Signal} signal @returns {Signal} */
+export function withCheckPriority(signal) {
+  const { description, candidate } = signal;
+  /** @param {string} text */
+  const edit = (text) => text.replace(
+    /(candidate:\S+ \d+ UDP )(\d+)(?= \S+ \d+ typ (?:host|srflx))/g,
+    (_, start, priority) => start + (PEER_REFLEXIVE_PRIORITY + (priority & INTERFACE_BITS)));
+  return description ? { ...signal, description: { ...description, sdp: edit(description.sdp) } }
+    : { ...signal, candidate: { ...candidate, candidate: edit(candidate?.candidate ?? '') } };
 }
 
 /** Chromium keeps the RTP header extension IDs of a dropped offer, even if the other side has since

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { mock, test } from 'node:test';
 import { parseConnectOptions } from '../../clients/web/calls.js';
+import { withCheckPriority } from '../../clients/web/signals.js';
 import { checkContract } from './rtc/contract.mjs';
 import { MockConnection } from './rtc/mock_connection.mjs';
 import { RELAYS, World, errorWith } from './rtc/world.mjs';
@@ -240,6 +241,84 @@ testPair('a call outlives the registration of its peer', async ({ callee, caller
   caller.page.calls.onNetworkChange();
   await pair.advance(60000);
   assert.equal(channel.readyState, 'open');
+});
+
+/* --- ICE restarts with Firefox --------------------------------------------------------------- */
+
+const isAnswer = (signal) => signal?.description?.type === 'answer';
+/* Returns a fault that loses the matching messages for some time. */
+function losing(world, ms, matches) {
+  const endAt = world.clock.now + ms;
+  return (signal, from) => world.clock.now < endAt && matches(signal, from) && 'lost';
+}
+
+const RESTART_FAULTS = {
+  'slow gathering': ({ world }) => Object.assign(world, { gatheringMs: 8000, random: () => 0.9 }),
+  'lost candidates': ({ world }) => {
+    world.faultOf = losing(world, 1000, (signal) => signal?.candidate);
+  },
+  'lost answers': ({ world }) => { world.faultOf = losing(world, 4000, isAnswer); },
+};
+for (const sides of [['caller'], ['callee'], ['caller', 'callee']]) {
+  const title = `a restart with Firefox as the ${sides.join(' and ')}`;
+  const connect = async (pair) => {
+    for (const side of sides) pair[side].isFirefox = true;
+    return (await pair.connect()).channel;
+  };
+
+  for (const [name, inject] of Object.entries(RESTART_FAULTS))
+    testPair(`${title} survives ${name}`, async (pair) => {
+      const channel = await connect(pair);
+      inject(pair);
+      channel.connection.restartIce();
+      await pair.advance(60000);
+      assert.equal(channel.readyState, 'open');
+      assert([...pair.world.connections].every(({ knowsCandidate }) => knowsCandidate));
+      assert.equal(pair.caller.page.timers.size + pair.callee.page.timers.size, 0);
+    });
+
+  testPair(`${title} waits for no timer`, async (pair) => {
+    (await connect(pair)).connection.restartIce();
+    await pair.advance(400);
+    for (const { signalingState, knowsCandidate } of pair.world.connections)
+      assert(signalingState === 'stable' && knowsCandidate);
+  });
+
+  testPair(`${title} ends on both sides without candidates`, async ({ world, ...pair }) => {
+    const channel = await connect(pair);
+    world.faultOf = (signal) => signal?.candidate && 'lost';
+    channel.connection.restartIce();
+    await pair.advance(20000);
+    assert(channel.closeReason && pair.callee.page.channels[0].closeReason);
+  });
+}
+
+testPair("Firefox's restart waits for a candidate of the same generation", async (pair) => {
+  const { world, caller, callee } = pair;
+  callee.isFirefox = true;
+  const { channel } = await pair.connect();
+  world.faultOf = (signal) => signal?.candidate && 'lost';
+  channel.connection.restartIce();
+  await pair.advance(1000);
+  const candidate = { candidate: 'candidate:old direct', usernameFragment: 'old' };
+  callee.page.receive(caller.id, { session: world.sent[0].signal.session, candidate });
+  await pair.advance(1000);
+  assert.equal(callee.connections[0].signalingState, 'have-remote-offer');
+  channel.connection.addTransceiver('video');
+  await pair.advance(1000);
+  assert.equal(callee.connections[0].getTransceivers().length, 1, 'a later round does not wait');
+});
+
+test("Firefox's direct candidates get the priority of its checks", () => {
+  const signalsWith = (host, srflx) => {
+    const lines = [`candidate:0 1 UDP ${host} a.local 5000 typ host`,
+                   `candidate:1 1 UDP ${srflx} 192.0.2.1 5000 typ srflx`,
+                   'candidate:2 1 UDP 92217343 192.0.2.2 6000 typ relay'];
+    return [{ description: { type: 'answer', sdp: `a=${lines.join('\r\na=')}` }, round: 1 },
+            ...lines.map((candidate) => ({ candidate: { candidate, sdpMid: '0' } }))];
+  };
+  assert.deepEqual(signalsWith(2122252543, 1686052863).map(withCheckPriority),
+                   signalsWith(1853817087, 1853817087));
 });
 
 /* --- Why a call ends ------------------------------------------------------------------------- */

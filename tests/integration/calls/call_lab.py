@@ -24,6 +24,7 @@ ONE_WAY_S = 0.01  # so that simultaneous offers cross, and data is in flight dur
 FIREWALL = """table ip firewall { chain input {
     type filter hook input priority 0; iifname eth0 udp dport != 5353 ct state new drop; }; }
 """
+FIREFOX_ADDRESSES = {"media.peerconnection.ice.obfuscate_host_addresses": False}
 CLIENTS = {"": TODAY, **{release.version: release for release in RELEASES}}
 
 
@@ -55,14 +56,18 @@ class Lab:
 
     def runtime(self, device: str) -> Runtime:
         """Starts a device at its first use. Its name has the form KIND[-RELEASE][ ROLE], such as
-        "firefox", "python-1.9.0" or "chromium laptop"."""
+        "firefox", "python-1.9.0" or "chromium laptop". The role "exposed" has no firewall, and in
+        Firefox reveals its address, like a page with a camera on the other side's LAN."""
         if device not in self.runtimes:
             kind, _, version = device.split()[0].partition("-")
             host = self.network.add(next(self.addresses), device)
             with host.entered():
                 run("ip", "address", "del", "127.0.0.2/8", "dev", "lo")  # aiortc would try it
-                run("nft", "-f", "-", input=FIREWALL)
-                runtime = Runtime(kind, self.folder / device, CLIENTS[version])
+                is_exposed = device.endswith(" exposed")
+                if not is_exposed:
+                    run("nft", "-f", "-", input=FIREWALL)
+                runtime = Runtime(kind, self.folder / device, CLIENTS[version],
+                                  settings=FIREFOX_ADDRESSES if is_exposed else None)  # fmt: skip
             self.cleanup.callback(runtime.close)
             self.runtimes[device], self.hosts[runtime] = runtime, host
         return self.runtimes[device]

@@ -8,6 +8,7 @@ the device with the `smaller` ID and the one with the `larger` ID.
 from __future__ import annotations
 
 import itertools
+from datetime import datetime, timezone
 from typing import Any
 
 import pytest
@@ -95,24 +96,60 @@ def test_sides_add_different_tracks_at_once(
     exchange_media(lab.peers_on(smaller, larger), [kinds[0]], [kinds[1]])
 
 
+def run_on_connection(channel: Channel, script: str) -> None:
+    peer = channel.peer
+    peer.runtime.evaluate(f"const {{ connection }} = peers['{peer.id}'].channels[0]; {script}")
+
+
+def restart_ice(*starters: Channel, ends: tuple[Channel, Channel]) -> None:
+    """Each starter in turn restarts ICE, after which a new path must carry data."""
+    in_firefox = next(end for end in ends if end.peer.runtime.kind == "firefox")
+    printed: dict[Channel, Any] = {}
+
+    def nominated_ports() -> set[int]:
+        for end in ends:  # prints each change, because a failed connection has no paths left
+            if printed.get(end) != (paths := end.paths()):
+                print(datetime.now(timezone.utc).time(), end.peer.id, *paths, sep="\n    ")
+            printed[end] = paths
+        return {path["local"]["port"] for path in printed[in_firefox]
+                if path["is_nominated"]} - {None}  # fmt: skip
+
+    with larger_cpu_share(*(end.peer.runtime.process.pid for end in ends)):
+        for starter in starters:
+            ends[0].ping()
+            before = nominated_ports()
+            run_on_connection(starter, "connection.restartIce()")
+            in_firefox.wait_for(lambda _: nominated_ports() - before, "a path is new")
+        ends[0].ping()
+
+
 @pytest.mark.parametrize("first, second", both_orders(["chromium"], ["firefox"]))
 def test_each_side_restarts_ice(lab: Lab, first: str, second: str) -> None:  # noqa: F811
     caller, callee = lab.peers_on(first, second)
     outgoing, incoming = caller.connect(callee.id), callee.accept()
+    restart_ice(incoming, outgoing, ends=(outgoing, incoming))
 
-    def nominated_ports(channel: Channel) -> set[int]:
-        rows = {row["id"]: row for row in channel.call("stats")}
-        return {rows.get(row["localCandidateId"], {}).get("port") for row in rows.values()
-                if row.get("nominated")} - {None}  # fmt: skip
 
-    in_firefox = outgoing if first == "firefox" else incoming
-    with larger_cpu_share(caller.runtime.process.pid, callee.runtime.process.pid):
-        for peer in callee, caller:
-            outgoing.ping()
-            before = nominated_ports(in_firefox)
-            peer.runtime.evaluate(f"peers['{peer.id}'].channels[0].connection.restartIce()")
-            in_firefox.wait_for(lambda _: nominated_ports(in_firefox) - before, "a path is new")
-        outgoing.ping()
+# Firefox gives up 5 s after it has applied a restart, if it has no candidate.
+LATE_CANDIDATES = """const report = connection.onicecandidate;
+    connection.onicecandidate = (event) => setTimeout(report, 6000, event);"""
+
+
+@pytest.mark.release_check("waits for one of Firefox's timers")
+@pytest.mark.parametrize("first, second", both_orders(["chromium"], ["firefox"]))
+def test_restart_survives_late_candidates(lab: Lab, first: str, second: str) -> None:  # noqa: F811
+    caller, callee = lab.peers_on(first, second)
+    outgoing, incoming = caller.connect(callee.id), callee.accept()
+    run_on_connection(outgoing if first == "chromium" else incoming, LATE_CANDIDATES)
+    restart_ice(outgoing, ends=(outgoing, incoming))
+
+
+@pytest.mark.release_check("starts two further browsers")
+def test_restart_survives_checks_that_overtake_their_candidates(lab: Lab) -> None:  # noqa: F811
+    caller, callee = lab.peers_on("chromium exposed", "firefox exposed")
+    outgoing, incoming = caller.connect(callee.id), callee.accept()
+    run_on_connection(outgoing, "connection.addIceCandidate = async () => {}")
+    restart_ice(outgoing, ends=(outgoing, incoming))
 
 
 def test_further_channel_needs_no_node(lab: Lab) -> None:  # noqa: F811

@@ -39,6 +39,7 @@ from releases import ROOT, TODAY, Release
 TIMEOUT_S = 120  # only ends tests that hang, so it allows for a saturated machine
 DRIVERS = "tests/integration/support/drivers"
 PAGE = f'<!doctype html><script type="module" src="/{DRIVERS}/rtc_driver.mjs"></script>'
+CANDIDATE_FIELDS = ("port", "candidateType", "priority")
 CHROMIUM_FLAGS = [
     "--headless", "--no-sandbox", "--no-first-run", "--no-proxy-server", "--disable-gpu",
     "--disable-dev-shm-usage", "--disable-background-networking", "--disable-component-update",
@@ -153,7 +154,8 @@ def chromium_camera(folder: Path) -> list[str]:
     return [*CHROMIUM_CAMERA, f"--use-file-for-fake-video-capture={video}"]
 
 
-def command_line(kind: str, folder: Path, has_camera: bool = False) -> list[str]:
+def command_line(kind: str, folder: Path, has_camera: bool = False,
+                 settings: dict[str, Any] | None = None) -> list[str]:  # fmt: skip
     if kind == "python":
         return [sys.executable, "-B", str(ROOT / DRIVERS / "rtc_driver.py")]
     if kind == "chromium":
@@ -162,19 +164,22 @@ def command_line(kind: str, folder: Path, has_camera: bool = False) -> list[str]
     assert kind == "firefox", kind
     program = shutil.which("firefox-esr") or shutil.which("firefox")
     assert program, "firefox is missing: make packages"
-    with open(folder / "user.js", "a", encoding="utf-8") as settings:
-        for name, value in (FIREFOX_SETTINGS | (FIREFOX_CAMERA if has_camera else {})).items():
-            print(f'user_pref("{name}", {json.dumps(value)});', file=settings)
+    settings = FIREFOX_SETTINGS | (FIREFOX_CAMERA if has_camera else {}) | (settings or {})
+    with open(folder / "user.js", "a", encoding="utf-8") as file:
+        for name, value in settings.items():
+            print(f'user_pref("{name}", {json.dumps(value)});', file=file)
     return [program, "--headless", "--no-remote", "--profile", str(folder)]
 
 
 class Runtime:
     """`kind` is chromium, firefox or python, and `folder` becomes its home and profile. `prefix`
-    goes before its command line, and `flags` after it. The first command waits for the start."""
+    goes before its command line, and `flags` after it. `settings` are Firefox's preferences. The
+    first command waits for the start."""
 
     def __init__(self, kind: str, folder: Path, release: Release = TODAY,
                  prefix: Sequence[str] = (), flags: Sequence[str] = (),
-                 is_ipv6: bool = False, has_camera: bool = False) -> None:  # fmt: skip
+                 is_ipv6: bool = False, has_camera: bool = False,
+                 settings: dict[str, Any] | None = None) -> None:  # fmt: skip
         folder.mkdir(parents=True, exist_ok=True)
         self.kind, self.log_path = kind, folder / "output.log"
         self.server = CommandServer(client_root(release, folder), is_ipv6)
@@ -183,7 +188,7 @@ class Runtime:
                      "PYTHONPATH": str(self.server.client_root / "clients/python")}  # fmt: skip
         # The runtime has its own session, so tests/run could not kill it after an interruption.
         command = [*prefix, "setpriv", "--pdeathsig", "KILL"]
-        command += command_line(kind, folder, has_camera)
+        command += command_line(kind, folder, has_camera, settings)
         with open(self.log_path, "wb") as log:
             self.process = subprocess.Popen([*command, *flags, url], env=variables, stdout=log,
                                             stderr=log, start_new_session=True)  # fmt: skip
@@ -309,6 +314,18 @@ class Channel:
             return None
 
         return wait_until(reached, TIMEOUT_S, f"{self.peer.id}: {what}")[0]
+
+    def paths(self) -> list[dict[str, Any]]:
+        """Returns a browser's ICE candidate pairs. Firefox lists only the latest restart's."""
+        rows = {row["id"]: row for row in self.call("stats")}
+
+        def candidate(row_id: str) -> dict[str, Any]:
+            return {field: rows.get(row_id, {}).get(field) for field in CANDIDATE_FIELDS}
+
+        return [{"local": candidate(row["localCandidateId"]),
+                 "remote": candidate(row["remoteCandidateId"]),
+                 "state": row["state"], "is_nominated": row.get("nominated", False)}
+                for row in rows.values() if row["type"] == "candidate-pair"]  # fmt: skip
 
     def wait_closed(self) -> dict[str, Any]:
         return self.wait_for(lambda state: state["is_closed"], "the channel closes")

@@ -6,11 +6,13 @@
  *
  * Two connections find a path if each has the other's current ICE generation and one of its
  * candidates. The path lasts until a host changes its network. Data flows only between the two
- * connections that found the first path, as with DTLS. */
+ * connections that found the first path, as with DTLS. On a host with `isFirefox`, a connection
+ * fails if a restart has no candidate of the other side in time. */
 import { TICK_MS } from './clock.mjs';
 
 const DISCONNECTED_MS = 5000;
 const FAILED_MS = 15000;
+const FIREFOX_GRACE_MS = 5000;
 
 const valuesOf = (sdp, prefix) => sdp.split('\r\n').filter((line) => line.startsWith(prefix))
   .map((line) => line.slice(prefix.length));
@@ -204,7 +206,8 @@ export class MockConnection extends Target {
 
   #describe(type, sections, restarts) {
     const ufrag = restarts || !this.#generation ? this.world.nextId() : this.#generation.ufrag;
-    const lines = ['v=0', `o=- ${this.#id} ${++this.#version} IN IP4 127.0.0.1`,
+    const author = this.page.host.isFirefox ? 'mozilla' : '-';
+    const lines = ['v=0', `o=${author} ${this.#id} ${++this.#version} IN IP4 127.0.0.1`,
                    `a=fingerprint:${this.#id}`, ...sections.map((section) => `m=${section}`),
                    `a=ice-ufrag:${ufrag}`, ''];
     return { type, sdp: lines.join('\r\n') };
@@ -221,13 +224,24 @@ export class MockConnection extends Target {
     return this.#chain(() => this.#createOffer(iceRestart));
   }
 
+  #createAnswer() {
+    const sections = valuesOf(this.remoteDescription.sdp, 'm=');
+    const answer = this.#describe('answer', sections, this.#isAnsweringRestart);
+    this.#created = answer.sdp;
+    return answer;
+  }
+
+  createAnswer() {
+    return this.#chain(() => this.#createAnswer());
+  }
+
   setLocalDescription(given) {
     return this.#chain(() => {
       const isAnswer = this.signalingState === 'have-remote-offer';
       check(given?.type !== 'rollback', 'rollback');
-      check(!given || (!isAnswer && given.sdp === this.#created), 'not the last created offer');
-      this.#local = !isAnswer ? given ?? this.#createOffer() : this.#describe(
-        'answer', valuesOf(this.remoteDescription.sdp, 'm='), this.#isAnsweringRestart);
+      check(!given || (isAnswer === (given.type === 'answer') && given.sdp === this.#created),
+            'not the last created description');
+      this.#local = given ?? (isAnswer ? this.#createAnswer() : this.#createOffer());
       const [ufrag] = valuesOf(this.#local.sdp, 'a=ice-ufrag:');
       this.isOfferingRestart = ufrag !== this.#generation?.ufrag;
       if (this.isOfferingRestart) this.#gather(ufrag);
@@ -264,6 +278,20 @@ export class MockConnection extends Target {
     this.#created = null;
     this.#isNeedReported = false;
     this.#reportNeed();
+    if (this.page.host.isFirefox && this.#path) this.#failWithoutCandidate(this.#remote);
+  }
+
+  #failWithoutCandidate(remote) {
+    this.post(() => {
+      if (remote !== this.#remote || this.knowsCandidate) return;
+      this.connectionState = 'failed';
+      for (const channel of this.channels) channel.finish();
+    }, FIREFOX_GRACE_MS);
+  }
+
+  /** True if it has a candidate of the other side's latest generation. */
+  get knowsCandidate() {
+    return [...this.#remote.candidates].some((one) => one.startsWith(`${this.#remote.ufrag} `));
   }
 
   /* --- ICE generations ----------------------------------------------------------------------- */
@@ -279,7 +307,8 @@ export class MockConnection extends Target {
     for (const route of routes)
       this.post(() => {
         if (generation !== this.#generation) return;
-        const json = { candidate: `candidate:${ufrag} ${route}`, sdpMid: '0' };
+        const json = { candidate: `candidate:${ufrag} ${route}`, sdpMid: '0',
+                       usernameFragment: ufrag };
         generation.candidates.push(json.candidate);
         this.fire('icecandidate', { candidate: { ...json, toJSON: () => json } });
         if (generation.candidates.length <= relays.length) return;

@@ -108,6 +108,7 @@ class Host {
   network = 'first';
   isAsleep = false;
   isListed = true;
+  isFirefox = false;
   deferred = [];
   deliveredAt = 0;
 

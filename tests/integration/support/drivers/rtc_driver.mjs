@@ -27,6 +27,7 @@ globalThis.WebSocket = class extends WebSocket {
   constructor(url) {
     super(url);
     this.addEventListener('message', ({ data }) => record('received', data));
+    this.addEventListener('close', ({ code }) => log(`WebSocket closed with ${code}`));
   }
 
   send(data) {
@@ -50,9 +51,11 @@ function observe(peer, otherId, channel) {
     seen.is_closed = true;
     seen.close_reason = channel.closeReason ? describe(channel.closeReason) : null;
   });
-  const logEvent = ({ type }) => log(`${type} with ${otherId}: ${connection.connectionState}`);
+  const logEvent = ({ type }) =>
+    log(`${type} with ${otherId}: ${connection.connectionState}, ${connection.signalingState}`);
   for (const type of ['error', 'close']) channel.addEventListener(type, logEvent);
-  connection.addEventListener('connectionstatechange', logEvent);
+  for (const type of ['connectionstatechange', 'signalingstatechange'])
+    connection.addEventListener(type, logEvent);
   connection.addEventListener('track', ({ track }) => seen.tracks.push(track.kind));
   for (const track of peer.camera?.getTracks() ?? []) connection.addTrack(track, peer.camera);
   peer.seen.push(seen);
