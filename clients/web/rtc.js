@@ -20,6 +20,27 @@ const PROGRESS_CHECK_MS = 500;
  * @typedef {{onChange: (call: Call) => void, onChannel: (channel: Channel) => void}} Listeners
  */
 
+/** Chromium may fire `message` before `open`, when connect() has not returned the channel yet. This
+ * repeats such events after `open`. Each gets its own listener, because browsers run the
+ * application's promise callbacks between two listeners. @param {RTCDataChannel} channel */
+function deferEarlyMessages(channel) {
+  let isEarly = channel.readyState === 'connecting';
+  channel.addEventListener('open', () => { isEarly = false; });
+  channel.addEventListener('message', (event) => {
+    if (!isEarly) return;
+    event.stopImmediatePropagation();
+    const copy = new MessageEvent('message', { data: event.data }); /* the original stays stopped */
+    channel.addEventListener('open', () => channel.dispatchEvent(copy), { once: true });
+  });
+}
+
+/** Chromium may announce the other side's channel as open before its signalling thread has opened
+ * it, and silently drops what is sent meanwhile. Reading this property waits for that thread.
+ * Minifiers could remove a plain read. @param {RTCPeerConnection} connection */
+function finishOpening(connection) {
+  Reflect.get(connection, 'canTrickleIceCandidates');
+}
+
 export class Call {
   /** True once a channel has opened. */
   isEstablished = false;
@@ -70,6 +91,7 @@ export class Call {
     };
     /* This listener comes first, so that the application's own ones get no transfer channel. */
     connection.addEventListener('datachannel', (event) => {
+      finishOpening(connection);
       if (this.#transfers.accept(event.channel)) event.stopImmediatePropagation();
     });
     connection.ondatachannel = ({ channel }) => {
@@ -81,6 +103,7 @@ export class Call {
   /** @param {string} label @param {RTCDataChannelInit} options @returns {Channel} not open yet */
   open(label, options) {
     const channel = this.negotiation.connection.createDataChannel(label, options);
+    deferEarlyMessages(channel);
     this.#holdFor(channel);
     return /** @type {Channel} */ (channel);
   }

@@ -480,6 +480,18 @@ testPair('a peer that drops every session gets a bounded number', async ({ world
   assert.equal(world.sent.length, 20);
 });
 
+testPair('messages that overtake the `open` event arrive in order', async (pair) => {
+  const { caller, callee } = pair, texts = ['one', 'two', 'three'];
+  caller.opensLate = true;
+  const attempt = caller.page.connect(callee.id);
+  while (callee.page.channels.length === 0) await pair.advance(10);
+  for (const text of texts) callee.page.channels[0].send(text);
+  await pair.advance(2000);
+  callee.page.channels[0].send('later');
+  await pair.advance(200);
+  assert.deepEqual(attempt.channel.received, [...texts, 'later']);
+});
+
 testPair('options reach the channel', async ({ connect }) => {
   for (const options of [{ ordered: false, maxRetransmits: 0 }, { maxPacketLifeTime: 50 }]) {
     const { channel } = await connect(parseConnectOptions(options));

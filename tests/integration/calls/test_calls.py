@@ -152,6 +152,37 @@ def test_restart_survives_checks_that_overtake_their_candidates(lab: Lab) -> Non
     restart_ice(outgoing, ends=(outgoing, incoming))
 
 
+# Chromium does this by itself if a reply arrives before it has begun to observe a new channel.
+EARLY_MESSAGES = """const { prototype } = RTCPeerConnection, { createDataChannel } = prototype;
+    prototype.createDataChannel = function (...given) {
+      prototype.createDataChannel = createDataChannel;
+      const channel = createDataChannel.apply(this, given);
+      for (const data of ['one', 'two'])
+        queueMicrotask(() => channel.dispatchEvent(new MessageEvent('message', { data })));
+      return channel;
+    };"""
+
+
+def test_messages_that_overtake_the_open_event_arrive(lab: Lab) -> None:  # noqa: F811
+    caller, callee = lab.peers_on("chromium", "chromium")
+    caller.runtime.evaluate(EARLY_MESSAGES)
+    outgoing = caller.connect(callee.id)
+    outgoing.ping()
+    assert outgoing.state()["texts"][:-1] == ["one", "two"]
+
+
+def test_message_sent_in_the_connection_event_arrives(lab: Lab) -> None:  # noqa: F811
+    caller, callee = lab.peers_on("chromium", "chromium")
+    callee.runtime.evaluate(
+        f"peers['{callee.id}'].client.on('connection', ({{ channel }}) => channel.send('hello'))")
+    caller.connect(callee.id)
+    with callee.runtime.slow_signalling_thread():
+        channels = [caller.connect(callee.id) for _ in range(20)]
+    for channel in channels:
+        channel.ping()
+    assert [channel.state()["texts"][:-1] for channel in channels] == [["hello"]] * len(channels)
+
+
 def test_further_channel_needs_no_node(lab: Lab) -> None:  # noqa: F811
     caller, callee = lab.peers_on("chromium", "chromium")
     first = caller.connect(callee.id)

@@ -28,7 +28,7 @@ import subprocess
 import sys
 import threading
 from pathlib import Path
-from typing import Any, Callable, Sequence
+from typing import Any, Callable, Iterator, Sequence
 
 import pytest
 
@@ -231,6 +231,33 @@ class Runtime:
 
     def log(self) -> str:
         return self.log_path.read_text(errors="replace")
+
+    @contextlib.contextmanager
+    def slow_signalling_thread(self) -> Iterator[None]:
+        """Lets the other threads of Chromium's page preempt WebRTC's signalling thread whenever it
+        wakes them, as they sometimes do on a busy machine. The page must have made a call."""
+        names = {}
+        for path in Path("/proc").glob("[0-9]*"):
+            with contextlib.suppress(OSError):  # the process has exited
+                if os.getsid(int(path.name)) == self.process.pid:
+                    names |= {int(task.name): (task / "comm").read_text()
+                              for task in (path / "task").iterdir()}  # fmt: skip
+        slow = [thread for thread, name in names.items() if name.startswith("WebRTC_Signal")]
+        if not slow:
+            pytest.skip("this Chromium has no thread with that name")
+
+        def schedule(cpus: set[int], policy: int) -> None:
+            for thread in names:
+                with contextlib.suppress(ProcessLookupError):
+                    os.sched_setaffinity(thread, cpus)
+                    if thread in slow:
+                        os.sched_setscheduler(thread, policy, os.sched_param(0))
+
+        schedule({min(os.sched_getaffinity(0))}, os.SCHED_IDLE)
+        try:
+            yield
+        finally:
+            schedule(os.sched_getaffinity(0), os.SCHED_OTHER)
 
     def freeze(self) -> None:
         os.killpg(self.process.pid, signal.SIGSTOP)

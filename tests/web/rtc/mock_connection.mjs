@@ -28,9 +28,24 @@ class Target {
     this.#listeners.push([type, listener]);
   }
 
-  fire(type, event = {}) {
-    for (const [wanted, listener] of [...this.#listeners]) if (wanted === type) listener(event);
-    this[`on${type}`]?.(event);
+  #listenersOf(type) {
+    return [...this.#listeners.filter(([wanted]) => wanted === type).map(([, one]) => one),
+            (event) => this[`on${type}`]?.(event)];
+  }
+
+  fire(type, fields = {}) {
+    let isStopped = false;
+    const event = { ...fields, stopImmediatePropagation: () => { isStopped = true; } };
+    for (const listener of this.#listenersOf(type)) if (!isStopped) listener(event);
+  }
+
+  /** Lets promise callbacks run after each listener, as browsers do. */
+  fireInSteps(type, page) {
+    for (const listener of this.#listenersOf(type)) page.post(0, () => listener({}));
+  }
+
+  dispatchEvent({ type, data }) {
+    this.fire(type, { data });
   }
 }
 
@@ -73,15 +88,18 @@ class MockChannel extends Target {
     });
   }
 
-  /* Like a browser, opens the channel without waiting for the other side. */
+  /* Like a browser, opens the channel without waiting for the other side. With `opensLate`, the
+   * other side's first messages overtake the event, as they may in Chromium. */
   announce() {
     if (this.readyState !== 'connecting') return;
+    const { opensLate } = this.owner.page.host;
     this.isAnnounced = true;
     this.owner.post(() => {
       if (this.readyState !== 'connecting') return;
       this.readyState = 'open';
-      this.fire('open');
-    });
+      if (opensLate) this.fireInSteps('open', this.owner.page);
+      else this.fire('open');
+    }, opensLate ? 10 * TICK_MS : 0);
     this.owner.packets.push((other) => {
       this.twin = new MockChannel(other, this.label,
                                   { twin: this, readyState: 'open', isAnnounced: true });

@@ -108,7 +108,9 @@ class Host {
   network = 'first';
   isAsleep = false;
   isListed = true;
+  /* These two select a browser's quirks, which mock_connection.mjs describes. */
   isFirefox = false;
+  opensLate = false;
   deferred = [];
   deliveredAt = 0;
 
