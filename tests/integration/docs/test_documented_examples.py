@@ -94,9 +94,10 @@ class Programs:
         outputs = [program.lines for program in self.all]  # these grow during the wait
         harness.wait_until(have_printed, LINE_TIMEOUT_S, (patterns, outputs))
 
-    def end(self, are_endless: bool) -> None:
+    def end(self, are_endless: bool, expected_error: str = "(?!)") -> None:
         """Checks that all programs succeed. Endless ones are stopped with Ctrl-C."""
-        assert not [line for line in self.lines() if "Error" in line], self.lines()
+        errors = [line for line in self.lines() if "Error" in line]
+        assert not [line for line in errors if not re.search(expected_error, line)], self.lines()
         for program in self.all:
             if are_endless and program.process.poll() is None:
                 program.ends(signal.SIGINT)
@@ -158,16 +159,16 @@ def run_js(programs: Programs, text: str) -> None:
     programs.start("node", "example.mjs", NODE_OPTIONS=websocket_option() or "")
 
 
-def open_file(programs: Programs, page: pathlib.Path, windows: int) -> None:
+def open_file(programs: Programs, page: pathlib.Path, windows: int, **variables: str) -> None:
     """Opens an HTML file as a click in the file manager does."""
     show = [BROWSER / "windows.mjs", npm.installed(BROWSER), pages.headless_chromium()]
-    programs.start("node", *map(str, show), page.as_uri(), str(windows))
+    programs.start("node", *map(str, show), page.as_uri(), str(windows), **variables)
 
 
-def run_html(programs: Programs, text: str) -> None:
+def run_html(programs: Programs, text: str, **variables: str) -> None:
     page = programs.folder / "talk.html"
     page.write_text(text)
-    open_file(programs, page, windows=2)
+    open_file(programs, page, windows=2, **variables)
 
 
 RUN: Dict[str, Callable[[Programs, str], None]] = {
@@ -247,9 +248,10 @@ def test_endless_example_prints_the_documented_lines(
 def test_readme_connects_two_browsers(demo: None, programs: Programs, readme: str) -> None:
     blocks = manual.parse((ROOT / readme).read_text(encoding="utf-8"))
     (page,) = [block.text for block in blocks if block.language == "html"]
-    run_html(programs, page)
+    run_html(programs, page, AURORA_TEST_TRACE="1")
     programs.print_all(["^window 0: hello from ", "^window 1: hello from "])
-    programs.end(are_endless=True)
+    # A page also calls the demo's sample tab, which never answers, and warns of that after 10 s.
+    programs.end(are_endless=True, expected_error=r"^window \d: AuroraError: tab-7f3a\b")
 
 
 @pytest.mark.parametrize("language", RECEIVERS)
