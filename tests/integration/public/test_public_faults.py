@@ -32,7 +32,8 @@ def lab_fixture(tmp_path: Path) -> Iterator[Lab]:
 
 def test_failed_and_interrupted_runs_can_be_repeated_and_undone(lab: Lab) -> None:
     host = lab.installed_host()
-    own_files = "cat /etc/aurora/node.conf /etc/passwd; find /etc/aurora /etc/systemd ! -type d"
+    own_files = ("cat /etc/aurora/node.conf /etc/passwd; "
+                 "find /etc/aurora /etc/systemd ! -type d | sort")  # fmt: skip
     before = host.sh(own_files)
     with host.closed("tcp dport 80"):
         assert "open TCP port 80" in host.public(UP, 3)
