@@ -155,12 +155,12 @@ export class Negotiation {
     const { servers, createConnection } = this.#environment;
     if (this.isCaller && !servers.omitsAny(this.relays)) this.relays = undefined;
     const connection = createConnection({ iceServers: servers.select(this.relays) });
-    connection.onnegotiationneeded = () => {
+    /* The connection's `on...` handlers belong to the application. */
+    connection.addEventListener('negotiationneeded', () => {
       this.#needsOffer = true;
       this.#enqueue(() => this.#offerIfNeeded());
-    };
-    connection.onicecandidate = ({ candidate }) => this.#onCandidate(candidate);
-    /* Applications often set `onconnectionstatechange` themselves. */
+    });
+    connection.addEventListener('icecandidate', ({ candidate }) => this.#onCandidate(candidate));
     connection.addEventListener('connectionstatechange', () => this.#onConnectionState());
     this.connection = connection;
     this.#onChange();

@@ -131,16 +131,22 @@ def test_each_side_restarts_ice(lab: Lab, first: str, second: str) -> None:  # n
 
 
 # Firefox gives up 5 s after it has applied a restart, if it has no candidate.
-LATE_CANDIDATES = """const report = connection.onicecandidate;
-    connection.onicecandidate = (event) => setTimeout(report, 6000, event);"""
+LATE_CANDIDATES = """const { prototype } = RTCPeerConnection, { addEventListener } = prototype;
+    prototype.addEventListener = function (type, report, options) {
+      if (type !== 'icecandidate') return addEventListener.call(this, type, report, options);
+      delete prototype.addEventListener;
+      addEventListener.call(this, type,
+        (event) => (this.isLate ? setTimeout(report, 6000, event) : report(event)));
+    };"""
 
 
 @pytest.mark.release_check("waits for one of Firefox's timers")
 @pytest.mark.parametrize("first, second", both_orders(["chromium"], ["firefox"]))
 def test_restart_survives_late_candidates(lab: Lab, first: str, second: str) -> None:  # noqa: F811
     caller, callee = lab.peers_on(first, second)
+    (caller if first == "chromium" else callee).runtime.evaluate(LATE_CANDIDATES)
     outgoing, incoming = caller.connect(callee.id), callee.accept()
-    run_on_connection(outgoing if first == "chromium" else incoming, LATE_CANDIDATES)
+    run_on_connection(outgoing if first == "chromium" else incoming, "connection.isLate = true")
     restart_ice(outgoing, ends=(outgoing, incoming))
 
 
