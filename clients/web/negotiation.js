@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 /* negotiation.js - the state machine that sets up one RTCPeerConnection, and keeps it working */
+import { compress, decompress, supportedCompression } from './compression.js';
 import { AuroraError, isNodeFault } from './error.js';
 import { END_CLOSED, END_NEGOTIATION_FAILED, END_NO_PATH, END_UNKNOWN_SESSION, resolveExtensionIds,
          summarize, winsCollision, withCheckPriority, withRole } from './signals.js';
 import { NamedTimers } from './timers.js';
+import { directionsOf, isLarge, isRefusal, reportTrackError } from './track_errors.js';
 
 /* How long a description waits for candidates, which would otherwise need a message each. */
 const GATHERING_MS = 150;
@@ -25,6 +27,9 @@ const RESTART_MS = 6000;
 /* In an ICE restart with Firefox, how long candidates are awaited and repeated. This allows for
  * three repetitions, and bounds the delay of a restart that can work without candidates. */
 const CANDIDATES_MS = 10000;
+/* When an unanswered change of tracks is reported, and how often the next change is looked for. */
+const ANSWER_MS = 30000;
+const TRACKS_POLL_MS = 1000;
 
 /**
  * @typedef {import('./signals.js').Description} Description
@@ -64,7 +69,8 @@ export const droppedError = (peerId) =>
  * 3. A connection that loses its path restarts ICE with all relays, for up to RECOVERY_MS. The
  *    caller responds to the other side's restart with its own, because Firefox gives the offerer
  *    control of ICE, whereas Chromium leaves it with the caller.
- * 4. A message that cannot be sent never ends a connection that has a path.
+ * 4. A message that cannot be sent never ends a connection that has a path. The application gets
+ *    an `error` event instead. A description that is too large is given up, and others repeated.
  * 5. A connection never outlives its other half, which its fingerprint identifies.
  * 6. The callee's application gets the connection with the first channel. An offer that overtakes
  *    that channel waits for it, or the application would miss the offer's `track` events.
@@ -113,6 +119,10 @@ export class Negotiation {
   #onQueued = null;
   /** Messages whose last transmission has failed. @type {WeakSet<Signal>} */
   #unsent = new WeakSet();
+  #offeredDirections = '';
+  #peerDecompresses = false;
+  /** Keeps later messages behind one that is being compressed. @type {Promise<Signal>} */
+  #encoding = Promise.resolve({ session: '' });
   /** @type {AuroraError | null} */
   #sendError = null;
   #deliveryCount = 0;
@@ -170,16 +180,18 @@ export class Negotiation {
 
   /** @param {Signal} signal */
   receive(signal) {
-    const { description, round, candidate, end } = signal;
+    const { description, round, compression, candidate, failed, end } = signal;
     if (end !== undefined) {
       this.#onPeerEnd(end);
       return;
     }
+    if (compression) this.#peerDecompresses = true;
     this.#queued.add(signal);
     this.#onQueued?.();
     this.#enqueue(async () => {
       this.#queued.delete(signal);
-      if (description) await this.#onDescription(description, round);
+      if (description) await this.#onDescription(await decompress(description), round);
+      else if (failed && failed === this.#offer?.round) this.#onTooLarge(this.#offer);
       /* A candidate may be unusable, or of another round, while other candidates work. */
       else if (candidate) await this.connection.addIceCandidate(candidate).catch(() => {});
     });
@@ -190,16 +202,21 @@ export class Negotiation {
     const { session, relays } = this, round = this.#completedRounds + 1;
     if (round === 1) {
       await this.#describe((description) => {
-        this.#offer = { session, description, round, relays };
+        this.#offer = { session, description, round, relays, compression: supportedCompression() };
         this.repeat();
       });
       return;
     }
     const iceRestart = this.#needsRestart;
     if (iceRestart) await this.#addRelays();
+    this.#offeredDirections = directionsOf(this.connection);
     const created = await this.connection.createOffer({ iceRestart });
     const sdp = resolveExtensionIds(created.sdp ?? '', this.connection.localDescription?.sdp ?? '');
-    this.#offer = { session, description: { type: 'offer', sdp }, round };
+    /** @type {Signal} */
+    const offer = this.#offer = { session, description: { type: 'offer', sdp }, round };
+    this.#timers.clear('tracks');
+    this.#timers.set('answer', ANSWER_MS, () => this.#needsOffer && reportTrackError(
+      this, offer, this.#sendError ?? new AuroraError('timeout', 'no answer')));
     this.repeat();
   }
 
@@ -231,6 +248,7 @@ export class Negotiation {
 
   /** @param {Description} description @param {number | undefined} sentRound */
   async #onDescription(description, sentRound) {
+    if (this.state === 'ended') return;
     const received = summarize(description), last = summarize(this.remoteDescription);
     const isOffer = description.type === 'offer', next = this.#completedRounds + 1;
     const round = sentRound ?? this.#inferRound(description);
@@ -244,7 +262,8 @@ export class Negotiation {
     } else if (!isOffer) {
       if (round === next && this.#offer) await this.#onAnswer(this.#offer, description);
     } else if (round > next || (this.#offer && (hasPriority || next === 1))) this.repeat();
-    else if (this.isCaller && this.peerSendsRounds && received.ufrag !== last.ufrag) this.restart();
+    else if (this.isCaller && this.peerSendsRounds && received.ufrag !== last.ufrag
+             && !this.#timers.has('tracks')) this.restart(); /* unless our offers are too large */
     else if (this.#awaitsChannel && received.ufrag === last.ufrag && next > 1)
       this.#heldOffer = { session: this.session, description, round: sentRound };
     else await this.#onOffer(description);
@@ -280,6 +299,7 @@ export class Negotiation {
     /** @param {Description} description */
     const send = (description) => {
       this.#answer = { session: this.session, description, round };
+      if (round === 1) this.#answer.compression = supportedCompression();
       this.#completeRound(restarts);
       this.#transmit([this.#answer]);
     };
@@ -308,6 +328,7 @@ export class Negotiation {
     const restarts = Boolean(last) && summarize(received).ufrag !== summarize(last).ufrag;
     this.remoteDescription = received;
     this.#offer = this.#answer = null;
+    this.#timers.clear('answer', 'tracks');
     if (restarts) {
       this.#needsRestart = false;
       this.#candidates = [];
@@ -392,17 +413,29 @@ export class Negotiation {
   async #transmit(signals) {
     if (this.state === 'ended') return false;
     await Promise.all(signals.map(async (signal) => {
-      const sent = this.#isFirefox ? withCheckPriority(signal) : signal;
+      const sent = await this.#encode(signal);
+      if (this.state === 'ended') return;
       const error = await this.#environment.transport.send(this.peerId, sent)
         .then(() => null, (failure) => failure);
       this.#unsent[error ? 'add' : 'delete'](signal);
       if (!signal.description) return;
       if (error && this.#isFatal(error)) this.end(error);
+      else if (error && isRefusal(error) && signal.round !== 1) {
+        if (isLarge(sent)) this.#onTooLarge(signal);
+        else reportTrackError(this, signal, error);
+      }
       this.#sendError = error;
       this.#hasProbedPeer = true;
     }));
     if (!this.#timers.has('repeat')) this.#scheduleRepeat();
     return !signals.some((signal) => this.#unsent.has(signal));
+  }
+
+  /** @param {Signal} signal @returns {Promise<Signal>} */
+  #encode(signal) {
+    const sent = this.#isFirefox ? withCheckPriority(signal) : signal;
+    const mayCompress = this.#peerDecompresses && signal.round !== 1;
+    return this.#encoding = this.#encoding.then(() => (mayCompress ? compress(sent) : sent));
   }
 
   #scheduleRepeat() {
@@ -425,6 +458,27 @@ export class Negotiation {
     if (this.state !== 'connecting' || this.#hasPath) return false;
     /* The node has waited for the recipient's connection before each 503. */
     return !isNodeFault(error) || (error.status === 503 && this.#sendError?.status === 503);
+  }
+
+  /** @param {Signal} signal our description that is too large, or our offer whose answer is */
+  #onTooLarge(signal) {
+    this.#unsent.delete(signal);
+    const notice = { session: this.session, failed: signal.round };
+    if (signal === this.#answer) this.#environment.transport.notify(this.peerId, notice);
+    if (signal === this.#offer) {
+      this.#offer = null;
+      this.#timers.clear('answer');
+      this.#awaitTrackChange();
+    }
+    reportTrackError(this, signal, new AuroraError('too-large', 'a description is too large'));
+  }
+
+  /* Browsers fire no further `negotiationneeded` until a round is complete. */
+  #awaitTrackChange() {
+    this.#timers.set('tracks', TRACKS_POLL_MS, () => {
+      if (directionsOf(this.connection) === this.#offeredDirections) this.#awaitTrackChange();
+      else this.#enqueue(() => this.#offerIfNeeded());
+    });
   }
 
   /* --- The network path (rule 3) ------------------------------------------------------------- */

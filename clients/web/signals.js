@@ -5,10 +5,11 @@
 import { hexOf } from './identity.js';
 
 /**
- * @typedef {{type: 'offer' | 'answer', sdp: string}} Description
+ * @typedef {{type: 'offer' | 'answer', sdp: string, deflated?: string}} Description `deflated`
+ *   replaces `sdp` on the way; see compression.js
  * @typedef {'none' | 'one' | undefined} Relays the TURN servers of a session; undefined means all
  * @typedef {{session: string, description?: Description, round?: number, relays?: Relays,
- *   candidate?: RTCIceCandidateInit, end?: string}} Signal
+ *   compression?: string, candidate?: RTCIceCandidateInit, failed?: number, end?: string}} Signal
  */
 
 /* Reasons in `end` messages that have their own error codes. Released clients send and match these
@@ -24,14 +25,19 @@ const INTERFACE_BITS = 0xffe0ff;
 
 /** Returns the well-formed fields of another peer's message.
  * @param {any} received has a session @returns {Signal} */
-export function parseSignal({ session, description, round, relays, candidate, end }) {
+export function parseSignal(received) {
+  const { session, description, round, relays, compression, candidate, failed, end } = received;
   if (end !== undefined)
     return { session, end: typeof end === 'string' ? end : JSON.stringify(end) };
-  const { type, sdp } = description ?? {};
-  if (!['offer', 'answer'].includes(type) || typeof sdp !== 'string')
+  if (Number.isSafeInteger(failed)) return { session, failed };
+  const { type, sdp, deflated } = description ?? {};
+  /* The first round must be plain, because its text identifies the session. */
+  const isDeflated = typeof deflated === 'string' && Number.isSafeInteger(round) && round > 1;
+  if (!['offer', 'answer'].includes(type) || !(isDeflated || typeof sdp === 'string'))
     return typeof candidate?.candidate === 'string' ? { session, candidate } : { session };
   return {
-    session, description: { type, sdp },
+    session, description: isDeflated ? { type, sdp: '', deflated } : { type, sdp },
+    compression: compression === 'deflate' ? compression : undefined,
     round: Number.isSafeInteger(round) && round > 0 ? round : undefined,
     relays: ['none', 'one'].includes(relays) ? relays : undefined,
   };
