@@ -113,6 +113,10 @@ def test_calls_in_simulated_time(name):
     node_tests(name)
 
 
+def test_changes_of_tracks_in_simulated_time():
+    node_tests("tracks")
+
+
 @pytest.mark.parametrize(
     "name", ["addresses", "functions", "client", "connect", "jobs", "life", "program"]
 )
