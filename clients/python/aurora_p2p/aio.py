@@ -14,13 +14,13 @@ import socket
 import weakref
 from dataclasses import dataclass
 from typing import Any, AsyncGenerator, AsyncIterator, Awaitable, Callable, Coroutine, Hashable
-from typing import MutableMapping, TYPE_CHECKING, TypeVar, cast
+from typing import Mapping, MutableMapping, TYPE_CHECKING, TypeVar, cast
 
 from .call_reports import send_report
 from .channel import Channel, channel_options
 from .client import AuroraP2PClient
 from .confirmation import Confirmation
-from .errors import AuroraError, AuroraLinkError, AuroraStopped, log
+from .errors import AuroraError, AuroraLinkError, AuroraRefused, AuroraStopped, log
 from .events import Hearer, Told, ending, is_due, weakly
 from .inbox import Inbox
 from .handlers import GeneratorRefused, check_handler, complete_async
@@ -31,6 +31,7 @@ from .receiving import AsyncReceivedMessage
 from .room import Room
 from .rooms import Rooms, group_of
 from .transport import Transport
+from .unread import UnreadLimit
 from .watch import Event, Watch
 
 if TYPE_CHECKING:
@@ -41,6 +42,7 @@ T = TypeVar("T")
 CONNECT_TIMEOUT_S = 30.0
 # How long a callback can delay the next one about the same subject, which it may be waiting for.
 BUSY_S = 10.0
+UNUSED_S = 1.0  # how long the other callbacks may take to use a channel, after one has raised
 CONSTRUCTOR = inspect.signature(AuroraP2PClient)
 Link = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 AsyncHandler = Callable[
@@ -74,6 +76,8 @@ class AsyncAuroraP2PClient(Hearer):
         self._busy: MutableMapping[Hashable, asyncio.Event] = weakref.WeakValueDictionary()
         self._calls: Calls | None = None
         self._rooms: Rooms | None = None
+        self._unread_limit = UnreadLimit(self.sync._max_unread_bytes)
+        self._has_warned_of_token = False
         self._is_ending = False
 
     peer_id: str = part_of("sync", "peer_id", "This peer's ID.")
@@ -196,7 +200,7 @@ class AsyncAuroraP2PClient(Hearer):
         if self._rooms is None:
             from .calls import Calls  # _calling() has checked that aiortc is installed
 
-            self._rooms = Rooms(self, functools.partial(Calls, servers=servers))
+            self._rooms = Rooms(self, lambda owner: Calls(owner, servers, self._unread_limit))
         return await self._rooms.join(group)
 
     def _calling(self) -> Calls:
@@ -209,7 +213,8 @@ class AsyncAuroraP2PClient(Hearer):
                     "no-webrtc",
                 ) from error
             fetch = functools.partial(self.sync._nodes.ask, "GET", "/v1/ice")
-            self._calls = Calls(self._transport(), ice_servers(lambda: self._run(fetch)))
+            servers = ice_servers(lambda: self._run(fetch))
+            self._calls = Calls(self._transport(), servers, self._unread_limit)
         loop = asyncio.get_running_loop()
         self.sync._signalled = functools.partial(_soon, loop, self._calls.receive)
         return self._calls
@@ -222,15 +227,27 @@ class AsyncAuroraP2PClient(Hearer):
         def announce(channel: Channel) -> None:
             if not listeners:
                 channel.close()
-            self._callbacks.fire("on_connection", channel)
+            self._callbacks.fire("on_connection", channel._usage.handle())
 
         return Transport(
             own_id=lambda: self.peer_id,
-            send=lambda peer_id, signal: self.send(peer_id, {"rtc": signal}),
+            send=self._send_signal,
             accepts=lambda _, is_awaited: is_awaited or bool(listeners),
             announce=announce,
             report=self._report_call,
         )
+
+    async def _send_signal(self, peer_id: str, signal: Mapping[str, Any]) -> None:
+        """A refused answer needs a warning, because no call of the program raises the error."""
+        try:
+            await self.send(peer_id, {"rtc": signal})
+        except AuroraRefused as error:
+            is_answer = signal.get("description", {}).get("type") == "answer"
+            if is_answer and error.status in (401, 403) and not self._has_warned_of_token:
+                self._has_warned_of_token = True
+                log.warning("cannot answer the call from %s: %s; the access token needs the "
+                            "permission `send` for its callers", peer_id, error)
+            raise
 
     def _report_call(self, report: dict[str, Any]) -> None:
         if self.sync._reports_calls:
@@ -365,7 +382,10 @@ async def _called(
             with ending(arguments):
                 await complete_async(callback(*arguments))
     except Exception:
-        log.exception("a callback raised an exception")
+        if arguments and isinstance(arguments[0], Channel):
+            arguments[0]._usage.report_exception(UNUSED_S)
+        else:
+            log.exception("a callback raised an exception")
     finally:
         timer.cancel()
 

@@ -8,6 +8,7 @@ only a session's first offer, ignores ICE restarts, and ends the call when its p
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import functools
 import re
 import time
@@ -21,8 +22,9 @@ from . import peer_connection
 from .call_reports import success_report
 from .channel import Channel
 from .errors import AuroraError, AuroraLinkError, log
-from .loop import spawn
+from .loop import spawn, wait_for
 from .transfers import PROTOCOL, Transfers
+from .unread import MessageQueue
 
 if TYPE_CHECKING:
     from .calls import Calls
@@ -74,12 +76,14 @@ class Call:
     tried_hosts: list[str]  # relays that earlier sessions of the same attempt have used
     dialled_at: float | None = None  # when connect() was called; None once the call is reported
     is_started: bool = False
+    is_offered: bool = False  # a node has delivered our first offer
     is_answered: bool = False
     is_stalled: bool = False  # an incoming call that is taking too long
     has_path: bool = False
     has_opened: bool = False  # a channel has opened
     is_ended: bool = False
     is_unknown: bool = False  # the other peer has replied that it does not know the session
+    is_given_up: bool = False  # an incoming call for which either side has waited too long
     error: AuroraLinkError | None = None
     description: Signal | None = None  # our latest message with a description
     tasks: set[asyncio.Task[None]] = field(default_factory=set)
@@ -212,6 +216,7 @@ class Call:
             try:
                 await self._calls.send(self.peer_id, self.session, self.description)
                 deliveries += 1
+                self.is_offered = True
             except AuroraError as error:
                 status = getattr(error, "status", 0)
                 is_final = not error.may_succeed_elsewhere or (status == 503 and deliveries == 0)
@@ -270,7 +275,9 @@ class Call:
         """Opens a channel. Returns None if the call ends first."""
         opening: asyncio.Future[Channel] = asyncio.get_running_loop().create_future()
         raw = self._create_channel(**options)
-        raw.once("open", functools.partial(self._opened, raw, opening))
+        # On an unordered channel, messages can overtake the confirmation that opens it.
+        unread = MessageQueue(raw, self._calls.unread_limit)
+        raw.once("open", functools.partial(self._opened, raw, unread, opening))
         raw.on("close", self._calls.changed)
         self._openings += 1
         try:
@@ -302,10 +309,12 @@ class Call:
         if raw.protocol == PROTOCOL:
             self._transfers.accept(raw)
         elif not self.is_ended:  # the connection is still closing, and the channel would be dead
-            self._calls.announce(self._keep(raw))
+            self._calls.announce(self._keep(raw, MessageQueue(raw, self._calls.unread_limit)))
 
-    def _opened(self, raw: Any, opening: asyncio.Future[Channel]) -> None:
-        channel = self._keep(raw)
+    def _opened(self, raw: Any, unread: MessageQueue, opening: asyncio.Future[Channel]) -> None:
+        channel = self._keep(raw, unread)
+        if unread.has_overflowed:
+            unread.on_overflow()
         if opening.cancelled():
             channel.close()  # not earlier, because aiortc cannot close a channel that is opening
             return
@@ -315,8 +324,11 @@ class Call:
             is_relayed = peer_connection.is_relayed(self._connection)
             self._calls.transport.report(success_report(is_relayed, connect_s))
 
-    def _keep(self, raw: Any) -> Channel:
-        channel = Channel(self.peer_id, raw, self._closed, self._transfers)
+    def _keep(self, raw: Any, unread: MessageQueue) -> Channel:
+        channel = Channel(
+            self.peer_id, raw, self._closed, self._transfers, unread,
+            lambda failed, reason: spawn(self._abort(failed, reason), self.tasks),
+        )
         channel.close_reason = self.error
         self._channels.add(channel)
         self._idle_since = None
@@ -325,6 +337,28 @@ class Call:
             self._calls.replace_older(self)
         self._calls.changed()
         return channel
+
+    async def _abort(self, channel: Channel, reason: str) -> None:
+        """Closes a channel with a reason, after its sent data. Every client understands a reason
+        in `end`, but that would also close other channels. While there are any, the reason goes
+        over the transfer channel, where clients up to 1.10.0 ignore it."""
+        await channel.arrived(STALLED_MAX_S)
+        await self._calls.wait(
+            lambda: all(one.raw.readyState == "open" for one in self._channels), CLOSING_MAX_S
+        )
+        if channel.raw.readyState != "open":
+            return
+        if not self._openings and all(
+            one is channel or (one._aborting and not one._unacknowledged_bytes())
+            for one in self._channels
+        ):
+            self.end(channel.close_reason, reason)
+            return
+        if self._transfers.is_supported:
+            with contextlib.suppress(asyncio.TimeoutError):
+                await wait_for(channel._sender.send_reason(reason), STALLED_MAX_S)
+            await channel.arrived(STALLED_MAX_S)
+        channel.raw.close()
 
     def _closed(self, channel: Channel) -> None:
         self._channels.discard(channel)
@@ -372,6 +406,7 @@ class Call:
 
     def _ended_by_peer(self, reason: str) -> None:
         self.is_unknown |= reason == UNKNOWN_SESSION
+        self.is_given_up |= reason == CLOSED and self.is_stalled
         if reason in (CLOSED, UNKNOWN_SESSION):
             code = "unavailable"
         elif reason.startswith(NEGOTIATION_FAILED):
@@ -391,7 +426,7 @@ class Call:
         log.debug("%s: session %s has ended: %s", self.peer_id, self.session, error)
         for channel in self._channels:
             if channel.raw.readyState == "open":
-                channel.close_reason = error
+                channel.close_reason = channel.close_reason or error
         for task in self.tasks:
             task.cancel()
         self._calls.remove(self)
@@ -405,6 +440,9 @@ class Call:
             if reason is not None and (self.is_incoming or self.description is not None):
                 sending = self._calls.send_end(self.peer_id, self.session, reason)
                 await asyncio.wait({sending}, timeout=CLOSING_MAX_S)
+                if any(channel._aborting for channel in self._channels):
+                    # The other peer closes the connection when the reason has reached it.
+                    await self._calls.wait(lambda: not self._channels, CLOSING_MAX_S)
         finally:
             if self._connection is not None:
                 self._streams.stop_repeating()
@@ -412,7 +450,11 @@ class Call:
 
     async def close(self) -> None:
         """Delivers the sent data and closes each channel, so that the other peer sees no error."""
-        await asyncio.gather(*(channel.arrived(STALLED_MAX_S) for channel in self._channels))
+        await asyncio.gather(*(
+            asyncio.wait({channel._aborting}) if channel._aborting
+            else channel.arrived(STALLED_MAX_S)
+            for channel in self._channels
+        ))
         for channel in list(self._channels):
             if not self.is_ended and not channel._unacknowledged_bytes():
                 channel.raw.close()

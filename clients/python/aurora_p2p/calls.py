@@ -22,6 +22,7 @@ from .errors import AuroraError, AuroraLinkError, log
 from .ice_servers import IceServers
 from .loop import Changing, spawn, wait_for
 from .transport import Transport
+from .unread import UnreadLimit
 
 # How long after its answer a session may search for a path, by the value of `relays`.
 PATH_WAIT_S = {"none": 1.25, "one": 2.0}
@@ -55,9 +56,11 @@ def ice_servers(fetch: Callable[[], Any]) -> IceServers:
 class Calls(Changing):
     """Runs in the program's event loop."""
 
-    def __init__(self, transport: Transport, servers: IceServers) -> None:
+    def __init__(
+        self, transport: Transport, servers: IceServers, unread_limit: UnreadLimit
+    ) -> None:
         super().__init__()
-        self.transport, self.servers = transport, servers
+        self.transport, self.servers, self.unread_limit = transport, servers, unread_limit
         self.endings: set[asyncio.Task[None]] = set()  # tasks that close() waits for
         self._tasks: set[asyncio.Task[Any]] = set()  # tasks that close() cancels
         self._calls: dict[str, list[Call]] = {}  # by peer, oldest first
@@ -210,6 +213,9 @@ class Calls(Changing):
             return AuroraLinkError(f"{peer_id}: no connection within {timeout:g} s", "timeout")
         if call.is_answered and not call.has_opened:
             return AuroraLinkError(f"{peer_id}: {call.no_path()}", "no-path")
+        if not (call.is_incoming or call.is_offered or call.is_answered):
+            text = f"{peer_id}: no node has delivered the call within {timeout:g} s"
+            return AuroraLinkError(text, "timeout")
         return AuroraLinkError(f"{peer_id}: the peer is online but did not respond", "timeout")
 
     # --- Incoming calls ---
@@ -282,7 +288,25 @@ class Calls(Changing):
     async def _expire(self, call: Call) -> None:
         await asyncio.sleep(INCOMING_DEADLINE_S)
         if not call.has_opened:
-            call.end(reason=UNKNOWN_SESSION)
+            self._give_up(call)
+
+    def _give_up(self, call: Call) -> None:
+        call.is_given_up = True
+        call.end(reason=UNKNOWN_SESSION)
+
+    def _incoming_failure(self, call: Call) -> AuroraLinkError | None:
+        """Returns why an incoming call has ended without a channel. Returns None if the caller has
+        merely hung up, or goes on to a session with more relays."""
+        lacks_relays = call.relays in tuple(PATH_WAIT_S)  # the value may not be hashable
+        if not call.is_given_up:
+            code = call.error and call.error.code
+            is_ordinary = code == "unavailable" or (code == "no-path" and lacks_relays)
+            return None if is_ordinary else call.error
+        if lacks_relays and call is not self._calls[call.peer_id][-1]:
+            return None
+        if call.is_answered and not call.has_path:
+            return AuroraLinkError(f"{call.peer_id}: {call.no_path()}", "no-path")
+        return AuroraLinkError(f"{call.peer_id}: the call has opened no channel in time", "timeout")
 
     def announce(self, channel: Channel) -> None:
         """Reports a channel that the other peer has opened."""
@@ -299,6 +323,8 @@ class Calls(Changing):
         self._free_slot(call)
 
     def remove(self, call: Call) -> None:
+        if call in self._incoming and (error := self._incoming_failure(call)):
+            self.transport.incoming_failed(call.peer_id, error)
         self._calls[call.peer_id].remove(call)
         if not self._calls[call.peer_id]:
             del self._calls[call.peer_id]

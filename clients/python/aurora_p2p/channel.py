@@ -4,19 +4,23 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import math
-from typing import Any, Callable
+from typing import Any, Callable, Iterator
 
-from .errors import AuroraArgumentError, AuroraLinkError
+from .errors import AuroraArgumentError, AuroraLinkError, log
 from .transfer_messages import OnProgress, Transfer, check_on_progress
 from .transfer_receiver import MAX_BYTES, check_max_bytes
 from .transfer_sender import bytes_of, copy_description
 from .transfers import Transfers
+from .unread import MessageQueue
+from .usage import Usage
 
 MESSAGE_MAX_BYTES = 64 * 1024  # the largest message that all browsers accept
 AHEAD_MAX_BYTES = 1024 * 1024  # send() blocks while the send buffer holds more than this
 LOOK_S = 0.01  # how often to check the send buffer
 LIMIT_MAX = 65535  # of retransmissions and of a message's lifetime, as in browsers
+OVERFLOW_REASON = "the channel had too many unread messages"  # the other peer gets this text
 
 
 def channel_options(
@@ -60,33 +64,53 @@ class Channel:
     RTCDataChannel. For data of any size, use send_bytes() and receive_bytes().
 
     Once the channel has closed, `close_reason` is None if either program has closed the channel or
-    its client. Otherwise, it is an AuroraLinkError whose `code` names the cause.
+    its client. Otherwise, it is an AuroraLinkError whose `code` names the cause. The code is
+    "refused" on both sides if a client has closed the channel because of too many unread messages,
+    or because its callback raised an exception and the program no longer refers to the channel.
     """
 
     def __init__(
-        self, peer_id: str, raw: Any, closed: Callable[[Channel], None],
-        transfers: Transfers | None = None,
+        self, peer_id: str, raw: Any, closed: Callable[[Channel], None], transfers: Transfers,
+        unread: MessageQueue, send_reason: Callable[[Channel, str], asyncio.Future[None]],
     ) -> None:
         self.peer_id = peer_id
         self.label: str = raw.label
         self.raw = raw
         self.close_reason: AuroraLinkError | None = None
         self._told_closed = closed
-        self._arrived: asyncio.Queue[str | bytes | None] = asyncio.Queue()
+        self._unread, self._send_reason = unread, send_reason
+        self._usage = Usage(self)
+        self._reader_count = 0  # pending calls of receive() and receive_bytes()
+        self._aborting: asyncio.Future[None] | None = None
         self._closing: asyncio.Future[None] | None = None
-        self._transfers = transfers or Transfers(peer_id, lambda *_: None)
+        self._transfers = transfers
         self._sender, self._receiver = self._transfers.add_parent(raw, self._transfer_error)
-        raw.on("message", self._arrived.put_nowait)
+        self._receiver.on_reason = self._set_reason
+        unread.on_overflow = self._overflowed
         raw.on("close", self.end)
 
     @property
     def is_open(self) -> bool:
         """True while messages can be sent."""
-        return bool(self.raw.readyState == "open") and self._closing is None
+        return bool(self.raw.readyState == "open") and not (self._closing or self._aborting)
+
+    @property
+    def _is_being_read(self) -> bool:
+        return self._reader_count > 0 or self._unread.has_listener
+
+    @contextlib.contextmanager
+    def _reading(self) -> Iterator[None]:
+        self._reader_count += 1
+        try:
+            yield
+        finally:
+            self._reader_count -= 1
+            self._usage.is_used = True
 
     async def send(self, data: str | bytes) -> None:
         """Sends a message. Waits while the send buffer is full. Raises AuroraLinkError when the
         channel is closed."""
+        self._usage.is_used = True
         size = len(data.encode("utf-8") if isinstance(data, str) else data)
         if size > MESSAGE_MAX_BYTES:
             raise AuroraArgumentError(
@@ -101,9 +125,9 @@ class Channel:
     async def receive(self) -> str | bytes:
         """Returns the next message. Raises AuroraLinkError when the channel is closed and all
         messages have been read."""
-        message = await self._arrived.get()
+        with self._reading():
+            message = await self._unread.get()
         if message is None:
-            self._arrived.put_nowait(None)  # wakes the next task that waits in receive()
             raise self._closed_error() from self.close_reason
         return message
 
@@ -125,6 +149,7 @@ class Channel:
         is "too-large", "cancelled", "nonsense", "refused" if the other client is too old, or that
         of `close_reason` or else "unavailable" if the channel closes.
         """
+        self._usage.is_used = True
         check_on_progress(on_progress)
         description = copy_description(description)
         with bytes_of(data) as view:
@@ -145,7 +170,8 @@ class Channel:
         check_on_progress(on_progress)
         if not self.is_open:
             raise self._transfer_error()
-        return await self._receiver.receive(max_bytes, on_progress)
+        with self._reading():
+            return await self._receiver.receive(max_bytes, on_progress)
 
     def _transfer_error(self) -> AuroraLinkError:
         error = self._closed_error()
@@ -170,6 +196,21 @@ class Channel:
         await self.arrived()
         self.raw.close()
 
+    def _set_reason(self, reason: str) -> None:
+        error = AuroraLinkError(f"{self.peer_id}: {reason}", "refused")
+        self.close_reason = self.close_reason or error
+
+    def _abort(self, reason: str) -> None:
+        """Closes the channel with an error on both sides."""
+        self._set_reason(reason)
+        if self.is_open:
+            self._aborting = self._send_reason(self, reason)
+
+    def _overflowed(self) -> None:
+        log.warning("%s: closing the channel and dropping its unread messages, because the client "
+                    "holds more than max_unread_bytes; read them, or raise the limit", self.peer_id)
+        self._abort(OVERFLOW_REASON)
+
     async def arrived(self, stalled_max_s: float = math.inf) -> None:
         """Waits until the other peer has received everything that was sent, or the channel is
         closed, or the backlog has not shrunk for `stalled_max_s` seconds.
@@ -186,12 +227,15 @@ class Channel:
             await asyncio.sleep(LOOK_S)
 
     def _unacknowledged_bytes(self) -> int:
-        """Includes the replies to transfers, since their sender fails without the last one."""
-        replies = self._receiver.raw
-        has_replies = replies is not None and replies.readyState == "open"
-        return _backlog_bytes(self.raw) + (_backlog_bytes(replies) if has_replies else 0)
+        """Includes the replies to transfers, since their sender fails without the last one, and
+        the reason for closing."""
+        further = (self._receiver.raw, self._sender.reason_channel)
+        return _backlog_bytes(self.raw) + sum(
+            _backlog_bytes(raw) for raw in further if raw is not None and raw.readyState == "open"
+        )
 
     def end(self) -> None:
         """Called by aiortc when the channel is closed."""
-        self._arrived.put_nowait(None)
+        self._unread.close()
+        self._usage.stop_watching()
         self._told_closed(self)

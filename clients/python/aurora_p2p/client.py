@@ -31,6 +31,7 @@ from .messaging import Messenger
 from .nodes import Nodes, split_token, urls_of
 from .receiving import Receiver
 from .registration import Registration
+from .unread import MAX_UNREAD_BYTES, check_max_unread_bytes
 from .watch import Watch
 from .working import Worker
 
@@ -92,6 +93,7 @@ class AuroraP2PClient(Asker, Messenger, Linker):
         api_key_file: str | os.PathLike[str] | None = None,
         permanent: bool = False,
         report_calls: bool = True,
+        max_unread_bytes: float = MAX_UNREAD_BYTES,
     ) -> None:
         """
         discovery_url: the URL of a node, or several (a list, or a comma-separated string). Default:
@@ -132,6 +134,8 @@ class AuroraP2PClient(Asker, Messenger, Linker):
             deregistered. Has no effect once the client has a WebSocket, as for start_heartbeat().
         report_calls: whether AsyncAuroraP2PClient reports the outcome of each WebRTC call to its
             node, for the node's metrics. A report has no IDs or addresses.
+        max_unread_bytes: the memory that unread messages may take on all WebRTC channels of an
+            AsyncAuroraP2PClient and its rooms. Beyond it, the channel with the most is closed.
         """
         self._is_local = discovery_url is LOCAL_NODE and endpoints is None
         has_url = self._is_local or discovery_url is not LOCAL_NODE
@@ -143,6 +147,7 @@ class AuroraP2PClient(Asker, Messenger, Linker):
             check_range("ttl", ttl, TTLS_S)
         if weight is not None:
             check_range("weight", weight, WEIGHTS)
+        check_max_unread_bytes(max_unread_bytes)
         key = arguments.identity_of(identity)
         name = arguments.peer_id_of(peer_id, key)
         self._registration = Registration(
@@ -169,6 +174,7 @@ class AuroraP2PClient(Asker, Messenger, Linker):
         self._nodes = Nodes(urls, verify, seconds, api_key, api_key_file)
         self._deregister_on_stop = deregister_on_stop
         self._reports_calls = bool(report_calls)
+        self._max_unread_bytes = max_unread_bytes
         self._is_named = bool(peer_id or key)
         self._callbacks = Callbacks()
         self._signalled: Callable[[str, dict[str, Any]], Any] | None = None

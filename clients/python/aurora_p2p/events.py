@@ -212,6 +212,7 @@ class Hearer:
         With AsyncAuroraP2PClient, the callback is a function or a coroutine function, and runs in
         the current event loop. There is one more event: `on_connection(channel)`, when another peer
         has opened a channel to this one with connect(). It requires aiortc and starts heartbeats.
+        If the callback raises an exception, the channel closes unless the program still uses it.
         """
         return self._add(event, callback, False)
 

@@ -17,7 +17,8 @@ from dataclasses import dataclass, field
 from typing import Any, Callable, Mapping, TYPE_CHECKING, TypeVar, overload
 
 from .channel import Channel, channel_options
-from .errors import AuroraArgumentError, AuroraError, AuroraRefused, AuroraStopped, log
+from .errors import AuroraArgumentError, AuroraError, AuroraLinkError, AuroraRefused, AuroraStopped
+from .errors import log
 from .handlers import check_handler, complete_async
 from .loop import Changing, now_s, spawn, wait_for
 from .transport import Transport
@@ -26,8 +27,9 @@ if TYPE_CHECKING:
     from .calls import Calls
     from .rooms import Rooms
 
-Callback = TypeVar("Callback", bound=Callable[[Channel], Any])
+Callback = TypeVar("Callback", bound=Callable[..., Any])
 
+EVENTS = ("join", "leave", "unreachable")
 LABEL = "aurora-room"
 MEMBER_ID = re.compile(r"[0-9a-f]{16}")
 CONNECT_TIMEOUT_S = 30.0
@@ -38,6 +40,12 @@ RETRY_MAX_S = 30.0
 STABLE_S = 10.0
 HELLO_S = 60.0  # the mean interval; no event reports that a partition between nodes has ended
 ORDINARY_CODES = ("unknown-peer", "unavailable", "aborted")  # caused by members that leave
+SILENT_CODES = ("no-path", "timeout")  # a member that leaves during a call can cause these too
+LEAVING_S = 1.0  # how long such a member may take to unsubscribe
+PRESENCE_S = 10.0  # the mean interval between checks whether an unreachable member has gone
+# How long a program may take to use a channel through `members`, after a callback for `join` has
+# raised. This is less than STABLE_S, so that the delays grow if the callback raises every time.
+UNUSED_S = 5.0
 
 
 def _jittered(seconds: float) -> float:
@@ -72,6 +80,14 @@ class _Contact:
         )
 
 
+@dataclass(eq=False)
+class _Unreachable:
+    """A member whose call has failed, until it has joined or gone."""
+
+    watching: asyncio.Task[None]
+    error: AuroraLinkError | None = None  # None until it is reported
+
+
 class Room:
     """The result of AsyncAuroraP2PClient.join_room(). `member_id` is this member's random ID.
     Leaving an `async with` block calls leave()."""
@@ -80,7 +96,8 @@ class Room:
         self.member_id = secrets.token_hex(8)
         self._rooms, self._group = rooms, group
         self._contacts: dict[str, _Contact] = {}
-        self._callbacks: dict[str, list[Callable[[Channel], Any]]] = {"join": [], "leave": []}
+        self._unreachable: dict[str, _Unreachable] = {}
+        self._callbacks: dict[str, list[Callable[..., Any]]] = {event: [] for event in EVENTS}
         self._tasks: set[asyncio.Task[None]] = set()  # tasks that leave() cancels
         self._running_callbacks: set[asyncio.Task[None]] = set()
         self._has_missed = False
@@ -93,13 +110,17 @@ class Room:
             announce=self._receive_channel,
             report=rooms.report,
             reports_unknown_peers=False,  # every departure ends with a call to an empty inbox
+            incoming_failed=self._note_failure,
         ))
 
     @property
     def members(self) -> dict[str, Channel]:
         """The channels to the other members, by member ID. This is a copy, so a loop over it may
         await."""
-        return {member: one.channel for member, one in self._contacts.items() if one.channel}
+        return {
+            member: one.channel._usage.handle()
+            for member, one in self._contacts.items() if one.channel
+        }
 
     # --- Events ---
 
@@ -113,7 +134,11 @@ class Room:
         """Adds a function or coroutine function for the event "join" or "leave". It gets the
         member's Channel, whose `peer_id` is the member's ID. A callback for "join" is also called
         for the current members. Each call has its own task, so it may last as long as the channel.
-        Without a callback, this is a decorator."""
+        Without a callback, this is a decorator.
+
+        A callback for "unreachable" gets a member's ID and an AuroraLinkError, once until that
+        member has joined or gone. It is also called for the members that are unreachable now. The
+        room keeps trying."""
         callbacks = self._callbacks_of(event)
         if callback is None:
             return functools.partial(self.on, event)
@@ -121,22 +146,30 @@ class Room:
         callbacks.append(callback)
         if event == "join":
             for channel in self.members.values():
-                spawn(_call(callback, channel), self._running_callbacks)
+                self._start(event, callback, channel)
+        elif event == "unreachable":
+            for member, one in self._unreachable.items():
+                if one.error is not None:
+                    self._start(event, callback, member, one.error)
         return callback
 
-    def off(self, event: str, callback: Callable[[Channel], Any] | None = None) -> None:
+    def off(self, event: str, callback: Callable[..., Any] | None = None) -> None:
         """Removes a callback, or all callbacks of the event if none is given."""
         callbacks = self._callbacks_of(event)
         callbacks[:] = [one for one in callbacks if callback is not None and one != callback]
 
-    def _callbacks_of(self, event: str) -> list[Callable[[Channel], Any]]:
-        if event not in ("join", "leave"):
-            raise AuroraArgumentError(f"event: {event!r} is unknown; expected join or leave")
+    def _callbacks_of(self, event: str) -> list[Callable[..., Any]]:
+        if event not in EVENTS:
+            known = ", ".join(EVENTS)
+            raise AuroraArgumentError(f"event: {event!r} is unknown; expected one of {known}")
         return self._callbacks[event]
 
-    def _emit(self, event: str, channel: Channel) -> None:
+    def _emit(self, event: str, *arguments: Any) -> None:
         for callback in self._callbacks[event]:
-            spawn(_call(callback, channel), self._running_callbacks)
+            self._start(event, callback, *arguments)
+
+    def _start(self, event: str, callback: Callable[..., Any], *arguments: Any) -> None:
+        spawn(_call(event, callback, arguments), self._running_callbacks)
 
     # --- Messages ---
 
@@ -225,6 +258,7 @@ class Room:
                         continue
                     break
                 if _code_of(error) == "unknown-peer" and not contact.has_greeted:
+                    self._forget_failure(member)
                     break
             await contact.wait(_retry_s(failure_count))
             failure_count += 1
@@ -241,6 +275,8 @@ class Room:
             if not contact.has_warned and _code_of(error) not in ORDINARY_CODES:
                 contact.has_warned = True
                 log.warning("cannot connect to a member of a room: %s; retrying", error)
+            if isinstance(error, AuroraLinkError) and error.code not in ORDINARY_CODES:
+                self._note_failure(member, error)
             return error
         return None
 
@@ -253,20 +289,52 @@ class Room:
     def _add(self, channel: Channel) -> None:
         if channel.raw.readyState == "closed":
             return
+        self._forget_failure(channel.peer_id)
         contact = self._contact_of(channel.peer_id)
         if contact.channel is not None:
             self._remove(contact, contact.channel)
         contact.channel, contact.opened_at = channel, now_s()
         channel.raw.on("close", lambda: self._remove(contact, channel))
         contact.changing.changed()
-        self._emit("join", channel)
+        self._emit("join", channel._usage.handle())
 
     def _remove(self, contact: _Contact, channel: Channel) -> None:
         if contact.channel is channel:
             contact.channel = None
             channel.close()
             contact.changing.changed()
-            self._emit("leave", channel)
+            self._emit("leave", channel._usage.handle())
+
+    # --- Unreachable members ---
+
+    def _note_failure(self, member: str, error: AuroraLinkError) -> None:
+        """Handles a call in either direction that has opened no channel."""
+        has_channel = member in self._contacts and self._contacts[member].channel is not None
+        if not has_channel and member not in self._unreachable and self._leaving is None:
+            watching = spawn(self._watch_unreachable(member, error), self._tasks)
+            self._unreachable[member] = _Unreachable(watching)
+
+    def _forget_failure(self, member: str) -> None:
+        if member in self._unreachable:
+            self._unreachable.pop(member).watching.cancel()
+
+    async def _watch_unreachable(self, member: str, error: AuroraLinkError) -> None:
+        if error.code not in SILENT_CODES or await self._is_present(member, LEAVING_S):
+            self._unreachable[member].error = error
+            self._emit("unreachable", member, error)
+            while await self._is_present(member, _jittered(PRESENCE_S)):
+                pass
+        del self._unreachable[member]
+
+    async def _is_present(self, member: str, delay_s: float) -> bool:
+        """Sends an empty message, which every client ignores. A hello would cut short the delay
+        before the next call."""
+        await asyncio.sleep(delay_s)
+        try:
+            await self._send(member, {})
+        except AuroraError as error:
+            return _code_of(error) != "unknown-peer"
+        return True
 
     # --- Leaving ---
 
@@ -279,6 +347,7 @@ class Room:
     async def _leave(self) -> None:
         for task in self._tasks:
             task.cancel()
+        self._unreachable.clear()
         await asyncio.gather(*self._tasks, return_exceptions=True)
         await asyncio.gather(self._rooms.unsubscribe(self), self._calls.close())
         for contact in self._contacts.values():
@@ -297,8 +366,11 @@ def _code_of(error: AuroraError | None) -> str | None:
     return "unknown-peer" if getattr(error, "status", 0) == 404 else getattr(error, "code", None)
 
 
-async def _call(callback: Callable[[Channel], Any], channel: Channel) -> None:
+async def _call(event: str, callback: Callable[..., Any], arguments: tuple[Any, ...]) -> None:
     try:
-        await complete_async(callback(channel))
+        await complete_async(callback(*arguments))
     except Exception:
-        log.exception("a callback raised an exception")
+        if event == "join":
+            arguments[0]._usage.report_exception(UNUSED_S)
+        else:
+            log.exception("a callback raised an exception")

@@ -44,6 +44,7 @@ class Receiver(Changing):
         self.raw: Any = None
         # Set by the parent channel, which may arrive after the transfer channel.
         self.closed_error: Callable[[], AuroraLinkError] | None = None
+        self.on_reason: Callable[[str], None] = lambda _: None
         self._peer_id = peer_id
         self._turns = Turns()
         self._offer: _Incoming | None = None
@@ -117,6 +118,8 @@ class Receiver(Changing):
             self._offer = _Incoming(message["id"], size, message.get("description"))
         elif kind == "offer":
             send_message(self.raw, "cancel", message["id"])
+        elif kind == "close":
+            self.on_reason(f"{message.get('reason')!s:.200}")
 
     def _drop_offer(self, error: Callable[[], AuroraLinkError] | None) -> None:
         """Only a task that has accepted the offer gets the error."""

@@ -80,10 +80,11 @@ class Sender(Changing):
         self._current: _Outgoing | None = None
         self._last_id = 0
         self._is_closed = False
+        self.reason_channel: Any = None  # the transfer channel, once send_reason() has used it
 
     async def send(self, view: memoryview, description: Any, on_progress: OnProgress) -> None:
         async with self._turns.take():
-            if self._is_closed:
+            if self._is_closed or self.reason_channel is not None:
                 raise self._closed_error()
             transfer = self._current = _Outgoing(len(view))
             try:
@@ -97,13 +98,26 @@ class Sender(Changing):
                 self._current = None
                 self._close_if_finished()
 
-    async def _offer(self, transfer: _Outgoing, description: Any) -> None:
+    async def send_reason(self, reason: str) -> None:
+        """Reports why the parent channel is about to close, which SCTP cannot express. Stops the
+        transfers, since the parent waits until this channel has sent everything."""
+        self._open()
+        raw = self.reason_channel = self._raw
+        if self._current is not None and not self._current.is_sent:
+            self._fail()
+        await self.until(lambda: bool(raw.readyState != "connecting"))
+        send_message(raw, "close", 0, reason=reason)
+
+    def _open(self) -> None:
         if self._raw is None:
             self._raw = self._open_channel()
             self._raw.on("open", self._opened)
             self._raw.on("message", self._receive)
             self._raw.on("bufferedamountlow", self.changed)
             self._raw.on("close", self._lost)
+
+    async def _offer(self, transfer: _Outgoing, description: Any) -> None:
+        self._open()
         await self.until(lambda: transfer.is_over or self._raw.readyState == "open")
         if not transfer.is_over:
             transfer.id = self._last_id = self._last_id + 1

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Any, Awaitable, Callable, Mapping
 
 from .channel import Channel
+from .errors import AuroraLinkError
 
 
 @dataclass(frozen=True)
@@ -19,3 +20,5 @@ class Transport:
     announce: Callable[[Channel], None]  # gets the channels that other peers have opened
     report: Callable[[dict[str, Any]], None]  # gets the outcome of each outgoing call
     reports_unknown_peers: bool = True
+    # Gets the caller's ID and the cause if an incoming call fails before it has a channel.
+    incoming_failed: Callable[[str, AuroraLinkError], None] = lambda *_: None

@@ -1,0 +1,355 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A Python program does not fail silently: callbacks that raise, messages that nobody reads, and a
+token that cannot answer calls."""
+
+import asyncio
+import contextlib
+import gc
+import logging
+import math
+import weakref
+
+import pytest
+
+from own_network import own_network  # noqa: F401 (a fixture)
+from test_public_token_clients import site, token  # noqa: F401 (a fixture)
+from test_python_rooms import NAME, assert_connected, clients, join
+from test_python_rtc import assert_works, close_code, lose_first, offer, pair, tap  # noqa: F401
+from test_python_rtc import until
+from aurora_p2p import AsyncAuroraP2PClient, AuroraArgumentError, AuroraLinkError
+from aurora_p2p import aio, room as room_module
+
+pytestmark = [pytest.mark.extended("needs aiortc"), pytest.mark.usefixtures("own_network")]
+
+SECRET = "text of the exception"
+LIMIT_BYTES = 20_000
+
+
+@pytest.fixture(autouse=True)
+def quick_checks(monkeypatch):
+    monkeypatch.setattr(aio, "UNUSED_S", 0.01, raising=False)
+    monkeypatch.setattr(room_module, "UNUSED_S", 0.01, raising=False)
+
+
+@contextlib.asynccontextmanager
+async def worker_and_caller(cluster, *callbacks, **options):
+    url = cluster.start(1)[0].url("")
+    async with AsyncAuroraP2PClient(url, "worker", 0, **options) as worker:
+        worker.called = asyncio.Queue()
+        for callback in callbacks or [worker.called.put_nowait]:
+            worker.on("connection", callback)
+        await worker.start_heartbeat()
+        async with AsyncAuroraP2PClient(url, "caller", 0) as caller:
+            yield worker, caller
+
+
+def fail(_channel):
+    raise ValueError(SECRET)
+
+
+async def echo(channel):
+    async for message in channel:
+        await channel.send(message)
+
+
+async def assert_echoes(channel):
+    await channel.send("ping")
+    assert await channel.receive() == "ping"
+
+
+def warnings(caplog):
+    return [one.getMessage() for one in caplog.records if one.levelno == logging.WARNING]
+
+
+def inner_channels(client):
+    """Returns the library's own objects, which do not count as references of the program."""
+    return [one for calls in client._calls._calls.values() for one in calls[-1]._channels]
+
+
+async def judged(client, caplog):
+    """Waits until a callback has raised, and the client has decided on its only channel."""
+    await until(lambda: SECRET in caplog.text)
+    (channel,) = inner_channels(client)
+    await until(lambda: warnings(caplog) or channel._usage.watching.done())
+
+
+# --- Callbacks that raise ---
+
+
+async def test_exception_closes_the_only_channel_with_a_reason_on_both_sides(cluster, caplog):
+    async def serve(channel):
+        await channel.receive_bytes()
+        lose_first(channel, "DataChunk")
+        await channel.send("last words")
+        cycle = [channel]
+        cycle.append(cycle)
+        fail(channel)
+
+    async with worker_and_caller(cluster, lambda _: None, serve) as (worker, caller):
+        sent = tap(worker)
+        channel = await caller.connect("worker")
+        await until(lambda: inner_channels(worker))
+        (other,) = inner_channels(worker)
+        await channel.send_bytes(b"request")
+        with pytest.raises(AuroraLinkError) as failure:
+            await channel.receive_bytes()
+        assert await channel.receive() == "last words"
+        assert failure.value.code == await close_code(channel) == "refused"
+        assert await close_code(other) == "refused"
+        assert "end" in sent[-1] and SECRET not in str(sent) and SECRET in caplog.text
+
+
+async def test_connection_stays_until_a_slow_end_message_has_arrived(cluster, monkeypatch):
+    monkeypatch.setattr("aurora_p2p.call.CLOSING_MAX_S", 600)
+    async with worker_and_caller(cluster, fail) as (worker, caller):
+        held, send = asyncio.Queue(), worker.send
+        worker.send = lambda to, data: held.put(data) if "end" in data["rtc"] else send(to, data)
+        channel = await caller.connect("worker")
+        end = await held.get()
+        await channel.send("an acknowledgement proves that the connection is still there")
+        await channel.arrived()
+        await send("caller", end)
+        assert await close_code(channel) == "refused"
+
+
+async def test_exception_spares_the_other_channels_of_the_call(cluster):
+    async def serve(channel):
+        await (echo if channel.label == "innocent" else fail)(channel)
+
+    async with worker_and_caller(cluster, serve) as (_, caller):
+        innocent = await caller.connect("worker", label="innocent")
+        channel = await caller.connect("worker")
+        assert await close_code(channel) == "refused" and SECRET not in str(channel.close_reason)
+        await assert_echoes(innocent)
+        innocent.close()
+        assert await close_code(innocent) is None
+
+
+@pytest.mark.parametrize("container", [list, weakref.WeakSet])
+async def test_stored_channel_survives_an_exception_until_it_is_used(cluster, caplog, container):
+    """A queue, a task that has not read yet, and a list of recipients all refer to the channel."""
+    stored = container()
+
+    def store(channel):
+        (stored.append if container is list else stored.add)(channel)
+        fail(channel)
+
+    async with worker_and_caller(cluster, store) as (worker, caller):
+        channel = await caller.connect("worker")
+        await judged(worker, caplog)
+        await next(iter(stored)).send("late")
+        stored.clear()
+        await inner_channels(worker)[0]._usage.watching
+        assert await channel.receive() == "late" and inner_channels(worker)[0].is_open
+
+
+async def test_stored_channel_closes_once_it_is_dropped_unused(cluster, caplog):
+    stored = []
+    async with worker_and_caller(cluster, stored.append, fail) as (worker, caller):
+        channel = await caller.connect("worker")
+        await judged(worker, caplog)
+        assert len(warnings(caplog)) == 1 and stored.pop().is_open
+        assert await close_code(channel) == "refused"
+
+
+@pytest.mark.parametrize("reader", ["task", "callback", "raw"])
+async def test_other_reader_keeps_the_channel(cluster, caplog, reader):
+    def hand_over(channel):
+        if reader == "task":
+            asyncio.ensure_future(echo(channel))
+        elif reader == "raw":
+            channel.raw.on("message", channel.raw.send)
+        fail(channel)
+
+    callbacks = [hand_over, echo] if reader == "callback" else [hand_over]
+    async with worker_and_caller(cluster, *callbacks) as (worker, caller):
+        channel = await caller.connect("worker")
+        await judged(worker, caplog)
+        await assert_echoes(channel)
+        assert not warnings(caplog)
+
+
+async def test_pending_transfer_keeps_the_channel(cluster, caplog):
+    tasks = []
+
+    async def hand_over(channel):
+        tasks.append(asyncio.ensure_future(channel.receive_bytes()))
+        await asyncio.sleep(0)
+        fail(channel)
+
+    async with worker_and_caller(cluster, hand_over) as (worker, caller):
+        channel = await caller.connect("worker")
+        await judged(worker, caplog)
+        await channel.send_bytes(b"tensor")
+        assert (await tasks[0]).data == b"tensor" and not warnings(caplog)
+
+
+async def test_room_reconnects_with_growing_delays_after_an_exception(cluster, monkeypatch):
+    counts, reasons, unreachable = [], [], []
+    monkeypatch.setattr(room_module, "_retry_s", lambda count: counts.append(count) or 0.05)
+    monkeypatch.setattr(room_module, "STABLE_S", 600)
+    async with clients(*[cluster.start(1)] * 2) as (a, b):
+        one, two = await a.join_room(NAME), await b.join_room(NAME)
+        for room in (one, two):
+            room.on("leave", lambda channel: reasons.append(channel.close_reason))
+            room.on("unreachable", lambda *event: unreachable.append(event))
+        one.on("join", fail)
+        await until(lambda: len(reasons) >= 6)
+        assert {reason.code for reason in reasons} == {"refused"} and max(counts) >= 2
+        assert not unreachable
+
+
+async def test_room_that_only_sends_to_its_members_keeps_them(cluster, caplog, monkeypatch):
+    monkeypatch.setattr(room_module, "UNUSED_S", 0.5)
+    async with clients(*[cluster.start(1)] * 2) as (a, b):
+        one, two = await join(a), await join(b)
+        await assert_connected(one, two)
+        one.on("join", fail)
+        while SECRET not in caplog.text:
+            await asyncio.sleep(0)
+        await one.members[two.member_id].send("news")
+        await one.members[two.member_id]._usage.watching
+        assert one.members[two.member_id].is_open
+
+
+# --- Unread messages ---
+
+
+@pytest.mark.parametrize("value", [0, -1, True, None, "64", math.nan])
+def test_invalid_limit_is_rejected(value):
+    with pytest.raises(AuroraArgumentError, match="^max_unread_bytes: "):
+        AsyncAuroraP2PClient("127.0.0.1:1", max_unread_bytes=value)
+
+
+async def test_channel_with_the_most_unread_bytes_closes(cluster, caplog):
+    async with worker_and_caller(cluster, max_unread_bytes=LIMIT_BYTES) as (worker, caller):
+        large, small = await caller.connect("worker"), await caller.connect("worker")
+        large_end, small_end = await worker.called.get(), await worker.called.get()
+        for _ in range(5):  # messages that were read do not count
+            await small.send(bytes(9_000))
+            await small_end.receive()
+        await large.send(bytes(15_000))
+        await large.arrived()
+        await small.send(bytes(6_000))
+        assert [await close_code(large), await close_code(large_end)] == ["refused"] * 2
+        assert await small_end.receive() == bytes(6_000) and small.is_open
+        assert ["max_unread_bytes" in text for text in warnings(caplog)] == [True]
+
+
+async def test_empty_messages_count_and_rooms_share_the_limit(cluster):
+    async with worker_and_caller(cluster, max_unread_bytes=LIMIT_BYTES) as (worker, caller):
+        one, two = await join(worker), await join(caller)
+        await assert_connected(one, two)
+        member, channel = two.members[one.member_id], await caller.connect("worker")
+        for _ in range(200):
+            await member.send(b"")
+        await member.arrived()
+        await channel.send(bytes(9_000))
+        assert await close_code(member) == "refused" and channel.is_open
+
+
+async def test_closed_channel_counts_only_while_the_program_has_it(cluster):
+    async def leave_unread(size):
+        channel = await caller.connect("worker")
+        await channel.send(bytes(size))
+        channel.close()
+        other = await worker.called.get()
+        await until(lambda: other.raw.readyState == "closed")
+        return other
+
+    async with worker_and_caller(cluster, max_unread_bytes=LIMIT_BYTES) as (worker, caller):
+        channel, other = await caller.connect("worker"), await worker.called.get()
+        kept = await leave_unread(15_000)
+        gc.disable()
+        try:
+            await leave_unread(9_000)
+            assert await close_code(kept) == "refused"
+            await channel.send(bytes(15_000))
+            assert await other.receive() == bytes(15_000)
+        finally:
+            gc.enable()
+
+
+async def test_client_that_closes_at_once_still_sends_the_reason(cluster):
+    async with worker_and_caller(cluster, max_unread_bytes=1) as (worker, caller):
+        channel, other = await caller.connect("worker"), await worker.called.get()
+        lose_first(other, "DataChunk")
+        await other.send("delays the closing")
+        await channel.send("too much")
+        await until(lambda: other.close_reason)
+        await worker.close()
+        assert await channel.receive() and await close_code(channel) == "refused"
+
+
+async def test_listener_on_raw_gets_early_messages_and_is_a_reader(cluster, caplog):
+    async with worker_and_caller(cluster, max_unread_bytes=LIMIT_BYTES) as (worker, caller):
+        channel, other, got = await caller.connect("worker"), await worker.called.get(), []
+        messages = ["first", "second", *(bytes([number]) * 9_000 for number in range(5))]
+        for message in messages:
+            if message == messages[2]:
+                await channel.arrived()
+                other.raw.on("message", got.append)
+                await until(lambda: got)
+            await channel.send(message)
+        await until(lambda: len(got) >= len(messages))
+        assert got == messages and other.is_open and not warnings(caplog)
+        await channel.send("for receive()")
+        await other.receive()
+        assert len(warnings(caplog)) == 1
+
+
+async def test_messages_and_transfers_wait_for_their_first_reader(pair):  # noqa: F811
+    async with pair as (one, two):
+        channel, other = await one.connect("two"), await two.called.get()
+        for sender, recipient in ((channel, other), (other, channel)):
+            sending = asyncio.ensure_future(sender.send_bytes(b"tensor"))
+            for text in "abc":
+                await sender.send(text)
+            await sender.arrived()
+            await until(lambda: recipient._receiver._offer)
+            assert await recipient.receive() == "a"
+            assert (await recipient.receive_bytes()).data == b"tensor"
+            await sending
+        channel.close()
+        await until(lambda: other.raw.readyState == "closed")
+        for recipient in (channel, other):
+            assert [message async for message in recipient] == ["b", "c"]
+
+
+async def test_message_that_overtakes_the_opening_is_kept(pair):  # noqa: F811
+    async with pair as (one, two):
+        lose_first(await assert_works(await one.connect("two"), two), "DataChunk")
+        opening = asyncio.ensure_future(one.connect("two", ordered=False))
+        other = await two.called.get()
+        await other.send("first")
+        channel = await opening
+        other.close()
+        assert [message async for message in channel] == ["first"]
+
+
+# --- Tokens and nodes ---
+
+
+async def test_token_without_send_causes_one_warning(site, caplog):  # noqa: F811
+    caplog.set_level(logging.INFO, "aurora.p2p")
+    url, key = site.url(""), token(site, "read", "register")
+    async with AsyncAuroraP2PClient(url, "worker", 0, api_key=key) as worker:
+        worker.on("connection", echo)
+        await worker.start_heartbeat()
+        async with AsyncAuroraP2PClient(url, "caller", 0, api_key=token(site, "admin")) as caller:
+            for session in "st":
+                await caller.send("worker", offer(session, round=1))
+            await until(lambda: sum("403" in text for text in caplog.messages) >= 3)
+    assert ["`send`" in text for text in warnings(caplog)] == [True]
+
+
+@pytest.mark.parametrize("has_servers", [False, True])
+async def test_timeout_of_connect_includes_waiting_for_a_node(cluster, has_servers):
+    (node,) = cluster.start(1)
+    async with AsyncAuroraP2PClient(node.url(""), "one", 0) as one:
+        if has_servers:
+            await one._calling().servers.refresh()
+        node.kill()
+        with pytest.raises(AuroraLinkError) as failure:
+            await asyncio.wait_for(one.connect("two", timeout=0.5), 10)  # send() would wait 15 s
+        assert failure.value.code == "timeout" and "online" not in str(failure.value)
