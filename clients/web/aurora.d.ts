@@ -448,7 +448,7 @@ export interface GroupMessage {
 }
 
 export interface ConnectOptions {
-  /** Timeout in milliseconds. Default 30,000. */
+  /** Timeout in milliseconds, including the wait for a node. Default 30,000. */
   timeout?: number;
   /** The channel's label. Default `aurora`. */
   label?: string;

@@ -175,8 +175,10 @@ export class Calls {
     return this.#callsWith(peerId).some((call) => call.isEstablished && call.acceptsChannel);
   }
 
-  /** @param {string} peerId @param {ConnectOptions} options @returns {Promise<Channel>} */
-  connect(peerId, options) {
+  /** @param {string} peerId @param {ConnectOptions} options
+   * @param {number} [waitedMs] the part of the timeout that has passed
+   * @returns {Promise<Channel>} */
+  connect(peerId, options, waitedMs = 0) {
     const { timeout, signal } = options, startedAt = this.#environment.timers.now();
     return new Promise((resolve, reject) => {
       const forgetSignal = onAbort(signal, () => this.#scheduleUpdate());
@@ -194,7 +196,7 @@ export class Calls {
           return reject(result);
         },
       };
-      request.timers.set('timeout', timeout, () => request.settle(
+      request.timers.set('timeout', timeout - waitedMs, () => request.settle(
         /** @type {Call} */ (request.call).negotiation.timeoutError(timeout)));
       this.#requests.add(request);
       this.#scheduleUpdate();

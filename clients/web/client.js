@@ -3,7 +3,7 @@
  * peers */
 import { reportCall } from './call_reports.js';
 import { Calls, parseConnectOptions } from './calls.js';
-import { AuroraError, invalid, isNodeFault } from './error.js';
+import { AuroraError, faultOf, invalid, isNodeFault } from './error.js';
 import { refuseGenerator } from './events.js';
 import { postAtExit } from './exit.js';
 import { Handled } from './handled.js';
@@ -12,7 +12,8 @@ import { whenPageIsCached } from './page.js';
 import { checkNames } from './query.js';
 import { Receiver } from './receiving.js';
 import { Rooms } from './rooms.js';
-import { msOf, onAbort, systemTimers, whenOnline, within } from './timers.js';
+import { clearTimer, msOf, onAbort, setTimer, systemTimers, whenOnline, within }
+  from './timers.js';
 import { Working } from './working.js';
 
 /* How long close() lets async listeners finish, so that their messages are acknowledged. */
@@ -222,18 +223,32 @@ export class DiscoveryClient extends Working {
     await this.send(peerId, { rtc });
   }
 
+  /** Resolves when the peer has a WebSocket, or the signal aborts. After the timeout, throws the
+   * node's last failure, as reach() does after the client's deadline.
+   * @param {import('./calls.js').ConnectOptions} options */
+  #awaitNode({ timeout, signal }) {
+    let timer, forgetSignal;
+    return new Promise((resolve, reject) => {
+      forgetSignal = onAbort(signal, () => resolve(null));
+      const message = `no connection to the node in ${timeout} ms`;
+      timer = setTimer(() => reject(this.trouble ?? faultOf(this.endpoint, 'timeout', message)),
+                       timeout);
+      this.reach().then(resolve, reject);
+    }).finally(() => {
+      forgetSignal();
+      clearTimer(timer);
+    });
+  }
+
   async connect(peerId, given = {}) {
     if (!hasWebRtc()) throw new AuroraError('no-webrtc', 'RTCPeerConnection is not available');
     const options = parseConnectOptions(given);
     if (this.isHeartbeating && this.#calls.isConnectedTo(peerId))
       return this.#calls.connect(peerId, options);
-    let forgetSignal = () => {};
-    const cancelled = new Promise((resolve) => {
-      forgetSignal = onAbort(options.signal, () => resolve(null));
-    });
-    await Promise.race([cancelled, this.reach()]).finally(forgetSignal);
+    const startedAt = performance.now();
+    await this.#awaitNode(options);
     if (peerId === this.peerId) throw invalid('peer_id', 'a client cannot connect to itself');
-    return this.#calls.connect(peerId, options);
+    return this.#calls.connect(peerId, options, performance.now() - startedAt);
   }
 
   async joinRoom(name) {

@@ -182,6 +182,11 @@ export class Life extends Peer {
     return this.#isPlaced ? this.#socket : null;
   }
 
+  /** Why the last registration or heartbeat failed, or null. @internal */
+  get trouble() {
+    return this.#trouble;
+  }
+
   /** Returns the peer's WebSocket, and starts the heartbeats if necessary. @internal */
   async reach() {
     await this.open();
