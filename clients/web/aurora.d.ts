@@ -507,6 +507,11 @@ export interface RoomEvents {
   join: { memberId: string; channel: PeerChannel };
   /** That channel has closed. If the member is still in the room, it joins again with a new one. */
   leave: { memberId: string; channel: PeerChannel };
+  /**
+   * A member is in the room, but no channel to it opens. The room keeps trying. Fires once, until
+   * that member has joined or gone. A new listener also gets the members that are unreachable now.
+   */
+  unreachable: { memberId: string; error: AuroraError };
 }
 
 export interface Room {

@@ -104,7 +104,9 @@ export class Calls {
   /**
    * @param {Omit<import('./negotiation.js').Environment, 'servers'> & {hasWebRtc?: () => boolean,
    *   accepts: (peerId: string) => boolean, onChannel: (event: {peerId: string, channel: Channel,
-   *   connection: RTCPeerConnection}) => void} & Pick<Platform, 'onResult'>} options
+   *   connection: RTCPeerConnection}) => void,
+   *   onIncomingFailure?: (peerId: string, error: AuroraError) => void}
+   *   & Pick<Platform, 'onResult'>} options
    */
   constructor(options) {
     const servers = new IceServers(options.transport.fetchServers, options.timers);
@@ -134,9 +136,12 @@ export class Calls {
 
   /** @param {Call} call */
   #onCallChange(call) {
-    const { peerId, session, remoteDescription } = call.negotiation;
+    const { peerId, session, remoteDescription, error, relays } = call.negotiation;
     const calls = this.#callsWith(peerId), index = calls.indexOf(call);
     if (index < 0) return;
+    /* After a session that lacked some relays, the caller tries one with more. */
+    if (error && this.#unfinished.has(call) && !(relays && error.code === 'no-path'))
+      this.#environment.onIncomingFailure?.(peerId, error);
     if (call.isEstablished || call.isEnded) {
       this.#unfinished.get(call)?.close();
       this.#unfinished.delete(call);

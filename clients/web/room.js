@@ -16,7 +16,10 @@ const RETRY_MAX_MS = 30000;
 const STABLE_MS = 10000;
 /* The mean time between hellos. No event reports that a partition between the nodes has ended. */
 const HELLO_MS = 60000;
-/* A member that leaves or reloads causes these, so they deserve no warning. */
+/* How long a member may lack a channel before it counts as unreachable. This exceeds the timeout of
+ * a call, whose error is more precise. It is also the time between two probes of such a member. */
+const UNREACHABLE_MS = 35000;
+/* A member that leaves or reloads causes these, so they deserve no warning or event. */
 const ORDINARY_ERRORS = ['unknown-peer', 'unavailable', 'aborted'];
 
 /**
@@ -44,6 +47,8 @@ export class Room extends Emitter {
   members = new Map();
   /** @type {Map<string, Contact>} */
   #contacts = new Map();
+  /** The members that have been reported, and why. @type {Map<string, AuroraError>} */
+  #unreachable = new Map();
   #helloFailureCount = 0;
   /** @type {Promise<void> | null} */
   #left = null;
@@ -76,25 +81,29 @@ export class Room extends Emitter {
       onChannel: ({ peerId, channel }) => {
         if (channel.label === LABEL && peerId < memberId) this.#add(peerId, channel);
       },
+      onIncomingFailure: (id, error) => this.#probe(id, error),
     });
   }
 
-  /** A listener for `join` also gets the current members, as the program may have awaited a camera.
+  /** A listener for `join` or `unreachable` also gets the members that are in that state now, as
+   * the program may have awaited a camera.
    * @param {string} name @param {(event: any, name: string) => any} listener */
   on(name, listener, isOnce = false) {
-    if (name === 'join')
-      for (const [memberId, channel] of [...this.members]) {
-        (async () => listener({ memberId, channel }, name))().catch(reported);
-        if (isOnce) return () => {};
-      }
+    const [current, field] = name === 'join' ? [this.members, 'channel']
+      : [name === 'unreachable' ? this.#unreachable : [], 'error'];
+    for (const [memberId, value] of [...current]) {
+      (async () => listener({ memberId, [field]: value }, name))().catch(reported);
+      if (isOnce) return () => {};
+    }
     return super.on(name, listener, isOnce);
   }
 
   /** @param {string} id @param {object} message */
   async #sendTo(id, message) {
     const data = { member: this.memberId, ...message };
-    if (await this.#groups.publish(`${this.#group}-${id}`, data) === 0)
-      throw new AuroraError('unknown-peer', `${id} has left the room`, { peerId: id });
+    if (await this.#groups.publish(`${this.#group}-${id}`, data) !== 0) return;
+    this.#clearUnreachable(id);
+    throw new AuroraError('unknown-peer', `${id} has left the room`, { peerId: id });
   }
 
   /** @param {number} failureCount */
@@ -122,8 +131,10 @@ export class Room extends Emitter {
   receive(message) {
     const { member: id, hello, rtc } = message ?? {};
     if (this.#left || typeof id !== 'string' || !MEMBER_ID.test(id) || id === this.memberId) return;
-    if (typeof rtc?.session === 'string') this.#calls.receive(id, rtc);
-    else if (hello === true && !this.members.has(id)) {
+    if (typeof rtc?.session === 'string') {
+      if (rtc.description) this.#expectChannel(id);
+      this.#calls.receive(id, rtc);
+    } else if (hello === true && !this.members.has(id)) {
       this.#contactOf(id).hasGreeted = true;
       this.#contact(id);
     }
@@ -143,6 +154,7 @@ export class Room extends Emitter {
     if (contact.isBusy) return;
     Object.assign(contact, { isBusy: true, hasGreeted: false });
     this.#timers.clear(id);
+    this.#expectChannel(id);
     try {
       if (this.memberId < id)
         this.#add(id, await this.#calls.connect(id, parseConnectOptions({ label: LABEL })));
@@ -161,6 +173,7 @@ export class Room extends Emitter {
     if (this.#left || this.members.has(id)) return;
     if (error.code === 'unknown-peer' && !contact.hasGreeted) this.#contacts.delete(id);
     else this.#contactLater(id);
+    if (this.memberId < id) this.#probe(id, error); /* a failed hello is the fault of a node */
     if (contact.hasWarned || ORDINARY_ERRORS.includes(error.code)) return;
     contact.hasWarned = true;
     console.warn(`aurora: cannot connect to a member of the room: ${error.message}; retrying`);
@@ -178,6 +191,7 @@ export class Room extends Emitter {
     const older = this.members.get(id);
     if (older) this.#remove(id, older);
     this.members.set(id, channel);
+    this.#clearUnreachable(id);
     this.#timers.set(id, STABLE_MS, () => this.#contacts.delete(id));
     channel.addEventListener('close', () => this.#remove(id, channel));
     this.emit('join', { memberId: id, channel });
@@ -196,10 +210,40 @@ export class Room extends Emitter {
   leave() {
     if (this.#left) return this.#left;
     this.#timers.close();
+    this.#unreachable.clear();
     this.#groups.unsubscribe();
     return this.#left = this.#calls.close().then(() => {
       for (const [id, channel] of this.members) this.#remove(id, channel);
     });
+  }
+
+  /* --- Unreachable members ------------------------------------------------------------------- */
+
+  /** A member that is suspended, or whose messages are lost, may cause no failed call on this side.
+   * @param {string} id */
+  #expectChannel(id) {
+    if (this.members.has(id) || this.#timers.has(`probe ${id}`)) return;
+    this.#timers.set(`probe ${id}`, UNREACHABLE_MS, () => this.#probe(id,
+      new AuroraError('timeout', `no channel to ${id} has opened in ${UNREACHABLE_MS} ms`)));
+  }
+
+  /** Reports a member if its inbox still has a subscriber, because one that has vanished during a
+   * call causes the same errors. Members ignore the empty message, whereas a hello would cut their
+   * delays short. @param {string} id @param {AuroraError} error */
+  async #probe(id, error) {
+    if (ORDINARY_ERRORS.includes(error.code)) return;
+    const isPresent = await this.#sendTo(id, {}).then(() => true, () => false);
+    if (isPresent && !this.#left && !this.members.has(id) && !this.#unreachable.has(id)) {
+      this.#unreachable.set(id, error);
+      this.emit('unreachable', { memberId: id, error });
+    }
+    if (this.#unreachable.has(id)) this.#expectChannel(id);
+  }
+
+  /** @param {string} id a member that has joined or gone */
+  #clearUnreachable(id) {
+    this.#unreachable.delete(id);
+    this.#timers.clear(`probe ${id}`);
   }
 
   /* --- Events of the client ------------------------------------------------------------------ */

@@ -25,6 +25,7 @@ class Member {
     }, { timers, createConnection, fetchServers, onResult: (one) => this.results.push(one) });
     this.room.on('*', ({ memberId, channel }, name) => {
       world.log(id, name, memberId);
+      if (name === 'unreachable') return;
       const isInOrder = this.seen.has(memberId) === (name === 'leave');
       this.events.push({ name, memberId, isInOrder });
       if (name === 'join') this.seen.set(memberId, channel);
