@@ -360,6 +360,16 @@ export class Calls {
                       isEstablished ? END_UNKNOWN_SESSION : END_CLOSED);
   }
 
+  /** Notifies the other sides that the page is being unloaded, because Chromium does not if its tab
+   * is closed. This bypasses the calls, so that the dying page gets no events or errors.
+   * @param {boolean} isLast whether the application has sent everything. Closing the connection is
+   *   then better than a message through the nodes, which could overtake that data. */
+  sayGoodbye(isLast) {
+    for (const { negotiation: { peerId, session, connection } } of this.#all)
+      if (isLast && connection) Object.getPrototypeOf(connection).close.call(connection);
+      else this.#environment.transport.notify(peerId, { session, end: END_UNKNOWN_SESSION });
+  }
+
   /** Resolves when sent data has arrived, and all calls have ended. @returns {Promise<void>} */
   close() {
     return this.#closed ??= new Promise((resolve) => {

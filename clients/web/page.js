@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* page.js - reports when the browser puts the page into its back/forward cache, and restores it
+/* page.js - reports when the page is unloaded, enters the back/forward cache, or is restored
  *
  * A cached page runs no code, but the browser may keep its WebSockets open and answer their pings.
  * So the client must close them itself. A page that is closed or reloaded needs none of this.
@@ -45,6 +45,22 @@ export function whenPageIsCached(hook) {
   isListening = true;
   hooks.add(hook);
   return () => hooks.delete(hook);
+}
+
+/** Calls `hook` when the page is closed, reloaded, or left without being cached. Its argument is
+ * false if the program's own listeners may still follow. Returns a function that removes the hook.
+ * @param {(isLast: boolean) => void} hook @returns {() => void} */
+export function whenPageIsUnloaded(hook) {
+  const listening = new AbortController(), { signal } = listening;
+  /** @param {string} type @param {(event: any) => unknown} listener */
+  const on = (type, listener) => globalThis.addEventListener?.(type, listener, { signal });
+  /* Chromium runs `pagehide` listeners in the order in which they were added, and skips new ones.
+   * Only a visible page gets a further event, apart from the deprecated `unload`. */
+  on('pagehide', ({ persisted }) =>
+    persisted || (document.hidden ? hook(false) : on('visibilitychange', () => hook(true))));
+  /* After window.close(), Chromium may fire no `pagehide`. */
+  on('visibilitychange', () => globalThis.closed && hook(false));
+  return () => listening.abort();
 }
 
 export const isPageCached = () => restored !== null;

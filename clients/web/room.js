@@ -5,6 +5,7 @@
 import { Calls, parseConnectOptions } from './calls.js';
 import { AuroraError, isNodeFault } from './error.js';
 import { Emitter, reported } from './events.js';
+import { END_UNKNOWN_SESSION } from './signals.js';
 import { NamedTimers } from './timers.js';
 
 const LABEL = 'aurora-room';
@@ -19,6 +20,8 @@ const HELLO_MS = 60000;
 /* How long a member may lack a channel before it counts as unreachable. This exceeds the timeout of
  * a call, whose error is more precise. It is also the time between two probes of such a member. */
 const UNREACHABLE_MS = 35000;
+/* A goodbye through the nodes waits this long, since it may have overtaken the page's last data. */
+const GOODBYE_MS = 250;
 /* A member that leaves or reloads causes these, so they deserve no warning or event. */
 const ORDINARY_ERRORS = ['unknown-peer', 'unavailable', 'aborted'];
 
@@ -133,7 +136,9 @@ export class Room extends Emitter {
     if (this.#left || typeof id !== 'string' || !MEMBER_ID.test(id) || id === this.memberId) return;
     if (typeof rtc?.session === 'string') {
       if (rtc.description) this.#expectChannel(id);
-      this.#calls.receive(id, rtc);
+      if (rtc.end === END_UNKNOWN_SESSION && this.members.has(id))
+        this.#timers.set(`${id} ${rtc.session}`, GOODBYE_MS, () => this.#calls.receive(id, rtc));
+      else this.#calls.receive(id, rtc);
     } else if (hello === true && !this.members.has(id)) {
       this.#contactOf(id).hasGreeted = true;
       this.#contact(id);
@@ -257,6 +262,11 @@ export class Room extends Emitter {
   /** @internal */
   onNetworkChange() {
     this.#calls.onNetworkChange();
+  }
+
+  /** @param {boolean} isLast @internal */
+  onPageUnloaded(isLast) {
+    this.#calls.sayGoodbye(isLast);
   }
 
   /** @internal */

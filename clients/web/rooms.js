@@ -3,6 +3,7 @@
 import { AuroraError, invalid, isNodeFault } from './error.js';
 import { webCrypto } from './host.js';
 import { hexOf } from './identity.js';
+import { whenPageIsUnloaded } from './page.js';
 import { Room } from './room.js';
 import { pause } from './timers.js';
 
@@ -48,8 +49,12 @@ export class Rooms {
       publish: (to, data) => this.#publish(to, data),
       notify: (to, data) => client.nodes.ofGroups?.ask('publish', { group: to, data })
         .catch(() => {}),
-      unsubscribe: () => [inbox, group].forEach((each) => this.#unsubscribe(each, room)),
+      unsubscribe: () => {
+        forgetPage();
+        for (const each of [inbox, group]) this.#unsubscribe(each, room);
+      },
     }, this.#platform);
+    const forgetPage = whenPageIsUnloaded((isLast) => room.onPageUnloaded(isLast));
     client.on('missed', this.#onMissed);
     try {
       /* The inbox comes first, because replies to a hello go there. */
