@@ -186,3 +186,8 @@ def test_the_package_is_packed_installed_and_imported(npm, tmp_path):
 
 def test_a_page_remembers_its_handled_messages():
     node_tests("handled")
+
+
+@pytest.mark.parametrize("name", ["connect_timeout", "unloading", "unreachable"])
+def test_absent_nodes_and_members(name):
+    node_tests(name)
