@@ -1,0 +1,52 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What a caller with release 1.10.0 sees if a Python program's callback raises an exception."""
+
+import asyncio
+
+import pytest
+
+from own_network import own_network  # noqa: F401 (a fixture)
+from releases import RELEASES
+from rtc_peers import Runtime
+from aurora_p2p import AsyncAuroraP2PClient
+
+pytestmark = [pytest.mark.extended("needs a browser"), pytest.mark.usefixtures("own_network")]
+
+RELEASE = next(release for release in RELEASES if release.version == "1.10.0")
+FLAGS = {
+    "python": [],
+    "chromium": [
+        "--allow-loopback-in-peer-connection", "--disable-features=WebRtcHideLocalIpsWithMdns"
+    ],
+}
+
+
+async def serve(channel):
+    async for message in channel:
+        if message == "fail":
+            raise ValueError("text of the exception")
+        await channel.send(message.replace("ping", "pong"))
+
+
+def call(runtime, url):
+    caller = runtime.peer("caller", [url])
+    last, further = caller.connect("worker"), caller.connect("worker")
+    further.send("fail")
+    further.wait_closed()
+    last.ping()
+    last.send("fail")
+    return last.wait_closed()["close_reason"]
+
+
+@pytest.mark.parametrize("kind", ["python", "chromium"])
+async def test_other_channel_survives_and_the_last_one_gets_the_reason(cluster, tmp_path, kind):
+    url = cluster.start(1)[0].url("")
+    runtime = Runtime(kind, tmp_path / kind, RELEASE, flags=FLAGS[kind])
+    try:
+        async with AsyncAuroraP2PClient(url, "worker", 0) as worker:
+            worker.on("connection", serve)
+            await worker.start_heartbeat()
+            reason = await asyncio.to_thread(call, runtime, url)
+    finally:
+        runtime.close()
+    assert reason["code"] == "refused" and "text of the exception" not in reason["error"]
