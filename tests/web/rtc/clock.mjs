@@ -19,14 +19,17 @@ export class Clock {
   #tasks = []; /* the next one is last */
   #tickAt = 0;
 
-  /** `tick` runs every TICK_MS, and must not settle promises. */
+  /** `tick` runs every TICK_MS, and must not settle promises. It returns true if further ticks
+   * would do nothing until the next task. */
   constructor(tick) {
     this.tick = tick;
   }
 
+  /** Returns the task, which is skipped if its `isCancelled` is set. */
   after(ms, run) {
-    const at = this.now + Math.max(0, ms);
-    this.#tasks.splice(this.#tasks.findLastIndex((task) => task.at > at) + 1, 0, { at, run });
+    const task = { at: this.now + Math.max(0, ms), run, isCancelled: false };
+    this.#tasks.splice(this.#tasks.findLastIndex(({ at }) => at > task.at) + 1, 0, task);
+    return task;
   }
 
   /** Runs the tasks of the next `ms`, each followed by its promises' callbacks. */
@@ -37,11 +40,15 @@ export class Clock {
       const taskAt = this.#tasks.at(-1)?.at ?? Infinity;
       this.now = Math.min(taskAt, this.#tickAt, endAt);
       if (this.now === taskAt) {
-        this.#tasks.pop().run();
+        const { run, isCancelled } = this.#tasks.pop();
+        if (isCancelled) continue;
+        run();
         await new Promise(process.nextTick);
       } else if (this.now === this.#tickAt) {
         this.#tickAt += TICK_MS;
-        this.tick();
+        if (!this.tick()) continue;
+        const nextAt = Math.min(this.#tasks.at(-1)?.at ?? Infinity, endAt);
+        this.#tickAt = Math.max(this.#tickAt, Math.floor(nextAt / TICK_MS) * TICK_MS);
       } else return;
     }
   }

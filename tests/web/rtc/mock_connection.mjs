@@ -17,41 +17,74 @@ const FIREFOX_GRACE_MS = 5000;
 const valuesOf = (sdp, prefix) => sdp.split('\r\n').filter((line) => line.startsWith(prefix))
   .map((line) => line.slice(prefix.length));
 
+const mediaText = (section, direction) =>
+  `m=${section}\r\na=mid:${section.split(' ')[1]}\r\na=${direction}`;
+
+const isReachable = ({ end, network }) => end.signalingState !== 'closed'
+  && end.page.host.isUp && end.page.host.network === network;
+
 function check(isTrue, message) {
   if (!isTrue) throw new Error(message);
+}
+
+class MockEvent {
+  constructor(type, fields) {
+    Object.assign(this, fields);
+    this.type = type;
+    this.isStopped = false;
+  }
+
+  stopImmediatePropagation() {
+    this.isStopped = true;
+  }
 }
 
 class Target {
   #listeners = [];
 
-  addEventListener(type, listener) {
-    this.#listeners.push([type, listener]);
+  addEventListener(type, run, options) {
+    this.#listeners.push({ type, run, once: options?.once, isCapturing: options === true });
+  }
+
+  removeEventListener(type, run) {
+    this.#listeners = this.#listeners.filter((one) => one.type !== type || one.run !== run);
   }
 
   #listenersOf(type) {
-    return [...this.#listeners.filter(([wanted]) => wanted === type).map(([, one]) => one),
-            (event) => this[`on${type}`]?.(event)];
+    return [...this.#listeners.filter((one) => one.type === type)
+      .sort((one, other) => other.isCapturing - one.isCapturing),
+            { run: (event) => this[`on${type}`]?.(event) }];
   }
 
-  fire(type, fields = {}) {
-    let isStopped = false;
-    const event = { ...fields, stopImmediatePropagation: () => { isStopped = true; } };
-    for (const listener of this.#listenersOf(type)) if (!isStopped) listener(event);
+  #call({ run, once }, event) {
+    if (event.isStopped) return;
+    if (once) this.removeEventListener(event.type, run);
+    run?.(event);
+  }
+
+  fire(type, fields) {
+    this.dispatchEvent(new MockEvent(type, fields), true);
   }
 
   /** Lets promise callbacks run after each listener, as browsers do. */
   fireInSteps(type, page) {
-    for (const listener of this.#listenersOf(type)) page.post(0, () => listener({}));
+    const event = new MockEvent(type);
+    for (const listener of this.#listenersOf(type)) page.post(0, () => this.#call(listener, event));
   }
 
-  dispatchEvent({ type, data }) {
-    this.fire(type, { data });
+  /** Firefox's connection calls its `on...` handlers only for its own events. */
+  dispatchEvent(event, isTrusted = false) {
+    const listeners = this.#listenersOf(event.type);
+    if (!isTrusted && this.page?.host.isFirefox) listeners.pop();
+    for (const listener of listeners) this.#call(listener, event);
   }
 }
 
 class MockChannel extends Target {
   readyState = 'connecting';
   bufferedAmount = 0;
+  /** The data of every `message` event, whether or not anybody has listened. */
+  arrived = [];
 
   constructor(owner, label, options) {
     super();
@@ -64,7 +97,10 @@ class MockChannel extends Target {
     this.bufferedAmount += data.length;
     this.owner.packets.push((other) => {
       this.bufferedAmount -= data.length;
-      other.post(() => this.twin.fire('message', { data }));
+      other.post(() => {
+        this.twin.arrived.push(data);
+        this.twin.fire('message', { data });
+      });
     });
   }
 
@@ -73,6 +109,7 @@ class MockChannel extends Target {
     this.readyState = 'closing';
     if (!this.isAnnounced) return this.finish();
     this.owner.packets.push((other) => {
+      this.twin.open();
       this.twin.finish();
       other.packets.push(() => this.finish());
     });
@@ -92,19 +129,23 @@ class MockChannel extends Target {
    * other side's first messages overtake the event, as they may in Chromium. */
   announce() {
     if (this.readyState !== 'connecting') return;
-    const { opensLate } = this.owner.page.host;
     this.isAnnounced = true;
-    this.owner.post(() => {
-      if (this.readyState !== 'connecting') return;
-      this.readyState = 'open';
-      if (opensLate) this.fireInSteps('open', this.owner.page);
-      else this.fire('open');
-    }, opensLate ? 10 * TICK_MS : 0);
+    this.open(this.owner.page.host.opensLate ? 10 * TICK_MS : 0);
     this.owner.packets.push((other) => {
       this.twin = new MockChannel(other, this.label,
                                   { twin: this, readyState: 'open', isAnnounced: true });
       other.post(() => other.fire('datachannel', { channel: this.twin }));
     });
+  }
+
+  open(ms = 0) {
+    if (this.readyState !== 'connecting') return;
+    this.owner.post(() => {
+      if (this.readyState !== 'connecting') return;
+      this.readyState = 'open';
+      if (ms > 0) this.fireInSteps('open', this.owner.page);
+      else this.fire('open');
+    }, ms);
   }
 }
 
@@ -123,6 +164,8 @@ export class MockConnection extends Target {
   #local = null;
   #sections = []; /* the negotiated media sections */
   #ownSections = [];
+  #sending = new Set(); /* the own sections whose track has not been removed */
+  #received = new Map(); /* by section, the fields of its `track` event */
   #generation = null;
   #remote = null; /* the other side's generation */
   #wantsRestart = false;
@@ -169,7 +212,20 @@ export class MockConnection extends Target {
   }
 
   addTransceiver(kind) {
-    this.#addSection(`${kind} ${this.world.nextId()}`);
+    const mid = this.world.nextId(), section = `${kind} ${mid}`;
+    this.#sending.add(section);
+    this.#addSection(section);
+    return { mid, sender: { section } };
+  }
+
+  /* A track's section has one sender, and is never reused. Its `mid` is the received track's ID. */
+  addTrack({ kind }) {
+    return this.addTransceiver(kind).sender;
+  }
+
+  removeTrack({ section }) {
+    this.#sending.delete(section);
+    this.#reportNeed();
   }
 
   getTransceivers() {
@@ -191,6 +247,7 @@ export class MockConnection extends Target {
       for (const channel of this.#partner.channels) channel.finish(true);
     this.signalingState = this.connectionState = 'closed';
     this.world.connections.delete(this);
+    for (const { track } of this.#received.values()) track.readyState = 'ended';
     for (const channel of this.channels) {
       channel.readyState = 'closed';
       channel.finish();
@@ -207,7 +264,8 @@ export class MockConnection extends Target {
   #reportNeed() {
     this.#chain(() => {
       const isNeeded = this.#wantsRestart
-        || this.#ownSections.some((section) => !this.#sections.includes(section));
+        || this.#ownSections.some((section) => !this.#sections.includes(section)
+          || !this.#local.sdp.includes(this.#textOf(section)));
       if (!isNeeded || this.#isNeedReported || this.signalingState !== 'stable') return;
       this.#isNeedReported = true;
       this.fire('negotiationneeded');
@@ -222,11 +280,17 @@ export class MockConnection extends Target {
     return result;
   }
 
+  #textOf(section) {
+    if (section === 'application') return 'm=application';
+    if (!this.#ownSections.includes(section)) return mediaText(section, 'recvonly');
+    return mediaText(section, this.#sending.has(section) ? 'sendonly' : 'inactive');
+  }
+
   #describe(type, sections, restarts) {
     const ufrag = restarts || !this.#generation ? this.world.nextId() : this.#generation.ufrag;
     const author = this.page.host.isFirefox ? 'mozilla' : '-';
     const lines = ['v=0', `o=${author} ${this.#id} ${++this.#version} IN IP4 127.0.0.1`,
-                   `a=fingerprint:${this.#id}`, ...sections.map((section) => `m=${section}`),
+                   `a=fingerprint:${this.#id}`, ...sections.map((section) => this.#textOf(section)),
                    `a=ice-ufrag:${ufrag}`, ''];
     return { type, sdp: lines.join('\r\n') };
   }
@@ -287,7 +351,16 @@ export class MockConnection extends Target {
       this.#isAnsweringRestart = restarts;
       if (type === 'answer') this.#becomeStable();
       else this.signalingState = 'have-remote-offer';
+      for (const section of sections)
+        if (!this.#received.has(section) && sdp.includes(mediaText(section, 'sendonly')))
+          this.#receiveTrack(section);
     });
+  }
+
+  #receiveTrack(section) {
+    const [kind, mid] = section.split(' '), track = { id: mid, kind, readyState: 'live' };
+    this.#received.set(section, { track, transceiver: { mid }, streams: [] });
+    this.fire('track', this.#received.get(section));
   }
 
   #becomeStable() {
@@ -364,8 +437,7 @@ export class MockConnection extends Target {
   }
 
   get #hasPath() {
-    return this.#path?.every(({ end, network }) => end.signalingState !== 'closed'
-      && end.page.host.isUp && end.page.host.network === network);
+    return this.#path && isReachable(this.#path[0]) && isReachable(this.#path[1]);
   }
 
   get #carriesData() {
@@ -382,9 +454,12 @@ export class MockConnection extends Target {
     });
   }
 
+  /** Returns true if there is nothing to do. */
   tick() {
     const { host } = this.page;
-    if (host.isAsleep || !this.#remote?.candidates.size && !this.#path) return;
+    if (host.isAsleep || !this.#remote?.candidates.size && !this.#path) return true;
+    if (this.#state === 'connected' && this.#silentMs === 0 && this.packets.length === 0
+        && this.#hasPath) return true;
     if (!this.#hasPath && host.isUp) this.#findPath();
     this.#silentMs = this.#hasPath ? 0 : this.#silentMs + TICK_MS;
     if (this.#silentMs === 0) this.#setState('connected');
@@ -392,5 +467,6 @@ export class MockConnection extends Target {
     else if (!this.#path) this.#setState('connecting');
     else if (this.#silentMs >= DISCONNECTED_MS) this.#setState('disconnected');
     if (this.packets.length > 0 && this.#carriesData) this.packets.shift()(this.#partner);
+    return false;
   }
 }

@@ -8,6 +8,8 @@ import { releasedClient } from './released_client.mjs';
 
 export const RELAYS = ['turn:one:3478', 'turn:two:3478', 'turn:three:3478'];
 export const errorWith = (code, status) => new AuroraError(code, `${code} ${status}`, { status });
+/* These are shared, because their stack traces would take much of the histories' time. */
+const UNREACHABLE = errorWith('unreachable'), UNAVAILABLE = errorWith('unavailable', 503);
 
 /** A page with a client, and an application that records what it sees. `kind` is `current`,
  * `released`, or `aiortc` for a released client that ignores ICE restarts. */
@@ -35,10 +37,13 @@ class Page {
         set: (run, ms) => {
           const timer = { run };
           this.timers.add(timer);
-          this.post(ms, () => this.timers.delete(timer) && run());
+          timer.task = this.post(ms, () => this.timers.delete(timer) && run());
           return timer;
         },
-        clear: (timer) => this.timers.delete(timer),
+        clear: (timer) => {
+          if (this.timers.delete(timer)) timer.task.isCancelled = true;
+        },
+        defer: (run) => this.post(0, run),
       },
       createConnection: (configuration) => new MockConnection(this, configuration),
       accepts: () => this.accepts,
@@ -51,7 +56,7 @@ class Page {
 
   /** Runs a task of this page after `ms`, or when its host wakes up. */
   post(ms, run) {
-    this.host.world.clock.after(ms, () => {
+    return this.host.world.clock.after(ms, () => {
       if (this.host.isAsleep) this.host.deferred.push(() => this.post(0, run));
       else if (!this.isGone) run();
     });
@@ -68,7 +73,7 @@ class Page {
     const { world, id } = this.host;
     world.log(id, 'has', channel.label);
     this.channels.push(Object.assign(channel, { received: [] }));
-    channel.onmessage = ({ data }) => channel.received.push(data);
+    this.host.application(channel, this);
     channel.onclose = () => {
       channel.sawClose = true;
       world.log(id, 'lost', channel.label, channel.closeReason?.message);
@@ -111,6 +116,8 @@ class Host {
   /* These two select a browser's quirks, which mock_connection.mjs describes. */
   isFirefox = false;
   opensLate = false;
+  /** Gets each channel of the host's pages. */
+  application = (channel) => { channel.onmessage = ({ data }) => channel.received.push(data); };
   deferred = [];
   deliveredAt = 0;
 
@@ -160,7 +167,11 @@ class Host {
 export class World {
   hosts = new Map();
   connections = new Set();
-  clock = new Clock(() => this.connections.forEach((connection) => connection.tick()));
+  clock = new Clock(() => {
+    let isIdle = true;
+    for (const connection of this.connections) isIdle = connection.tick() && isIdle;
+    return isIdle;
+  });
   relays = RELAYS;
   deadRelays = [];
   needsRelay = false;
@@ -202,7 +213,7 @@ export class World {
 
   fetchServers(page) {
     this.fetchCount++;
-    if (!page.host.isUp) return page.respond(3000, errorWith('unreachable'));
+    if (!page.host.isUp) return page.respond(3000, UNREACHABLE);
     const fault = this.faultOf(undefined, page.host.id);
     const servers = ['stun:one:3478', ...this.relays].map((url) => ({ urls: [url] }));
     return page.respond(30, fault instanceof Error ? fault : { ice_servers: servers });
@@ -211,10 +222,10 @@ export class World {
   send(page, to, signal) {
     const from = page.host.id, recipient = this.hosts.get(to), text = JSON.stringify(signal);
     this.sent.push({ from, signal, at: this.clock.now });
-    if (!page.host.isUp) return page.respond(3000, errorWith('unreachable'));
+    if (!page.host.isUp) return page.respond(3000, UNREACHABLE);
     if (!recipient?.isListed) return page.respond(30, errorWith('unknown-peer', 404));
     const fault = recipient.isUp ? this.faultOf(signal, from)
-      : this.pick(['lost', errorWith('unavailable', 503)]);
+      : this.pick(['lost', UNAVAILABLE]);
     if (fault) this.log(from, `(${fault})`, signal);
     if (fault instanceof Error) return page.respond(fault.status === 503 ? 5000 : 30, fault);
     const deliverAt = (at) => this.clock.after(at - this.clock.now, () => {
