@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* rtc.js - one call: the data channels of a negotiated connection, which ends with the last one */
 import { AuroraError } from './error.js';
+import { holdEvents } from './held_events.js';
 import { Negotiation, droppedError } from './negotiation.js';
 import { END_CLOSED, END_UNKNOWN_SESSION } from './signals.js';
 import { NamedTimers } from './timers.js';
@@ -20,18 +21,15 @@ const PROGRESS_CHECK_MS = 500;
  * @typedef {{onChange: (call: Call) => void, onChannel: (channel: Channel) => void}} Listeners
  */
 
-/** Chromium may fire `message` before `open`, when connect() has not returned the channel yet. This
- * repeats such events after `open`. Each gets its own listener, because browsers run the
- * application's promise callbacks between two listeners. @param {RTCDataChannel} channel */
-function deferEarlyMessages(channel) {
-  let isEarly = channel.readyState === 'connecting';
-  channel.addEventListener('open', () => { isEarly = false; });
-  channel.addEventListener('message', (event) => {
-    if (!isEarly) return;
-    event.stopImmediatePropagation();
-    const copy = new MessageEvent('message', { data: event.data }); /* the original stays stopped */
-    channel.addEventListener('open', () => channel.dispatchEvent(copy), { once: true });
-  });
+/** True if the track of a held event has been removed or added again. An application would wait in
+ * vain for a removed track's `mute` or `removetrack` event. `currentDirection` would be out of date
+ * during a round. @param {RTCPeerConnection} connection @param {RTCTrackEvent} event
+ * @param {RTCTrackEvent[]} later */
+function isTrackObsolete({ remoteDescription }, { track, transceiver }, later) {
+  const section = remoteDescription?.sdp.split('\nm=')
+    .find((text) => text.includes(`\na=mid:${transceiver.mid}\r`));
+  return track.readyState === 'ended' || /^a=(recvonly|inactive)/m.test(section ?? '')
+    || later.some((event) => event.track === track);
 }
 
 /** Chromium may announce the other side's channel as open before its signalling thread has opened
@@ -54,12 +52,14 @@ export class Call {
   #isClosing = false;
   #listeners;
   #timers;
+  #defer;
 
   /** @param {import('./negotiation.js').Environment} environment
    * @param {import('./negotiation.js').SessionOptions} options @param {Listeners} listeners */
   constructor(environment, options, listeners) {
     this.#listeners = listeners;
     this.#timers = new NamedTimers(environment.timers);
+    this.#defer = environment.timers.defer;
     this.negotiation = new Negotiation(environment, options, () => this.#onNegotiationChange());
   }
 
@@ -91,19 +91,21 @@ export class Call {
     };
     /* This listener comes first, so that the application's own ones get no transfer channel. */
     connection.addEventListener('datachannel', (event) => {
+      const { channel } = event;
       finishOpening(connection);
-      if (this.#transfers.accept(event.channel)) event.stopImmediatePropagation();
+      if (this.#transfers.accept(channel)) event.stopImmediatePropagation();
+      else {
+        this.#holdFor(channel);
+        this.#track(channel, this.#listeners.onChannel);
+      }
     });
-    connection.ondatachannel = ({ channel }) => {
-      this.#holdFor(channel);
-      this.#track(channel, this.#listeners.onChannel);
-    };
+    holdEvents(connection, 'track', this.negotiation.peerId, this.#defer,
+               isTrackObsolete.bind(null, connection));
   }
 
   /** @param {string} label @param {RTCDataChannelInit} options @returns {Channel} not open yet */
   open(label, options) {
     const channel = this.negotiation.connection.createDataChannel(label, options);
-    deferEarlyMessages(channel);
     this.#holdFor(channel);
     return /** @type {Channel} */ (channel);
   }
@@ -132,6 +134,7 @@ export class Call {
     });
     channel.addEventListener('close', () => this.#onChannelClose(channel));
     this.#transfers.addMethods(channel); /* after that listener, which sets `closeReason` */
+    holdEvents(channel, 'message', peerId, this.#defer); /* last, as it may delay `close` */
     if (this.#isClosing) channel.close();
     else if (channel.readyState === 'open') opened();
     else channel.addEventListener('open', opened, { once: true });

@@ -158,9 +158,20 @@ export async function pause(ms, signal) {
   return isOnline;
 }
 
+/** Runs a function in a task of its own. Browsers delay a timer of 0 ms by up to a second.
+ * @param {() => void} run */
+function defer(run) {
+  const { port1, port2 } = new MessageChannel();
+  port1.onmessage = () => {
+    port1.close();
+    run();
+  };
+  port2.postMessage(0);
+}
+
 /** The time and the random delays of WebRTC calls, which tests replace with simulated ones. */
 export const systemTimers = {
-  set: setTimer, clear: clearTimer, now: () => Date.now(), random: () => Math.random(),
+  set: setTimer, clear: clearTimer, defer, now: () => Date.now(), random: () => Math.random(),
 };
 
 /** The timers of one object, by name. Setting a timer replaces the one with the same name. */

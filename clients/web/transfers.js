@@ -44,7 +44,8 @@ export class Transfers {
     const rememberId = () => this.#streamIds.set(parent, String(parent.id));
     rememberId();
     parent.addEventListener('open', rememberId);
-    parent.addEventListener('close', () => this.#onParentClose(parent));
+    /* held_events.js may repeat `close`, when another channel already has the stream ID. */
+    parent.addEventListener('close', () => this.#onParentClose(parent), { once: true });
     parent.sendBytes = async (data, options = {}) => {
       this.#check(parent);
       return this.#senderOf(parent).send(data, options);

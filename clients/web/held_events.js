@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+/* held_events.js - holds a channel's messages, or a connection's tracks, for their first listener
+ *
+ * Browsers drop an event that has no listener. But an application may await a camera first, and
+ * Chromium may fire `message` before `open`, when connect() has not returned the channel yet. */
+
+/* A program that only sends never listens. These allow for a minute of 60 messages per second, and
+ * for all that Chromium lets a sender buffer at once. */
+const HELD_COUNT_MAX = 4096;
+const HELD_BYTES_MAX = 16 << 20;
+
+/** A character of a text counts as one byte. @param {any} event @returns {number} */
+const bytesOf = ({ data }) => data?.length ?? data?.byteLength ?? data?.size ?? 0;
+
+/**
+ * The rule: events wait until a listener is added, and then arrive as from a browser: in order, in
+ * a task each, and before `close`. A listener with `once` takes only one of those that wait.
+ *
+ * @template {Event} E
+ * @param {EventTarget & Record<string, any>} target @param {string} type
+ * @param {string} peerId for the warning
+ * @param {(run: () => void) => void} defer runs a function in a task of its own
+ * @param {(event: E, later: E[]) => boolean} [isObsolete] true for a held event that is skipped
+ */
+export function holdEvents(target, type, peerId, defer, isObsolete) {
+  const add = target.addEventListener.bind(target), property = `on${type}`;
+  /** @type {E[]} */
+  const held = [];
+  /** The copy that is being dispatched. @type {Event | undefined} */
+  let copy;
+  /* How many held events the listeners take: 0, 1 or Infinity. */
+  let wantedCount = 0;
+  let heldBytes = 0, hasWarned = false;
+
+  const isDue = () => wantedCount > 0 && held.length > 0;
+  const take = () => {
+    heldBytes -= bytesOf(held[0]);
+    return /** @type {E} */ (held.shift());
+  };
+  /** A stopped event stays stopped, so this dispatches a copy. @param {any} event */
+  const repeat = (event) => target.dispatchEvent(copy = new event.constructor(event.type, event));
+  const deliver = () => {
+    if (!isDue()) return;
+    const event = take();
+    defer(deliver);
+    if (isObsolete?.(event, held)) return;
+    wantedCount--;
+    /* Firefox calls `ontrack` only for its own events. This stand-in stays if it is not called. */
+    const handler = target[property];
+    const standIn = () => (target[property] = handler).call(target, copy);
+    if (handler) target[property] = standIn;
+    repeat(event);
+    if (target[property] === standIn) standIn();
+  };
+  /** @param {number} count */
+  const want = (count) => {
+    wantedCount = Math.max(wantedCount, count);
+    if (isDue()) defer(deliver);
+  };
+
+  /* This listener captures, so that it precedes all of the application's. */
+  add(type, (event) => {
+    if (event === copy || (wantedCount > 0 && held.length === 0)) return;
+    held.push(/** @type {E} */ (event));
+    heldBytes += bytesOf(event);
+    /* Until then, the event goes on, for listeners that were added through the prototype. */
+    if (wantedCount > 0) {
+      event.stopImmediatePropagation();
+      defer(deliver);
+    }
+    while (wantedCount < Infinity && (held.length > HELD_COUNT_MAX || heldBytes > HELD_BYTES_MAX)) {
+      take();
+      if (!hasWarned)
+        console.warn(`aurora: ${peerId}: no ${type} listener; dropping the oldest ${type}s`);
+      hasWarned = true;
+    }
+  }, true);
+  add('close', (event) => {
+    if (!isDue()) return;
+    event.stopImmediatePropagation();
+    defer(() => repeat(event));
+  });
+
+  target.addEventListener = (name, listener, /** @type {any} */ options) => {
+    add(name, listener, options);
+    if (name === type && listener) want(options?.once ? 1 : Infinity);
+  };
+  /* This hides the browser's property only until the first handler is set. */
+  Object.defineProperty(target, property, {
+    configurable: true,
+    get: () => null,
+    set(handler) {
+      if (!handler) return;
+      delete target[property];
+      target[property] = handler;
+      want(Infinity);
+    },
+  });
+}
