@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 /* history.mjs - plays a random history of two pages, and judges what their applications see */
 import assert from 'node:assert/strict';
+import { addTrack, checkDelivery, checkTrackChange, removeTrack, runApplication }
+  from './application.mjs';
 import { RELAYS, World, errorWith } from './world.mjs';
 
 /* The signalling fails for this long at a time, which leaves a connect() time to succeed. */
 const OUTAGE_MS = 8000;
 /* Longer than every deadline, and than all repetitions of an ignored offer. */
 const SETTLING_MS = 150000;
+const LASTING_FAULTS = ['lost', errorWith('forbidden', 403), errorWith('unavailable', 429)];
 
 const ACTIONS = {
   connect({ page }, other) {
@@ -17,7 +20,10 @@ const ACTIONS = {
     if (other.isUp) other.page.connect(host.id);
   },
   addTrack({ page, world }) {
-    world.pick(page.openChannels)?.connection.addTransceiver('video');
+    if (page.openChannels.length > 0) addTrack(world.pick(page.openChannels).connection);
+  },
+  removeTrack({ page, world }) {
+    if (page.openChannels.length > 0) removeTrack(world.pick(page.openChannels).connection);
   },
   addTrackOnBoth(host, other) {
     for (const each of [host, other]) if (each.isUp) ACTIONS.addTrack(each);
@@ -46,8 +52,8 @@ const ACTIONS = {
   sleep: (host) => host.sleep(host.world.pick([2000, 20000, 45000])),
   changeNetwork: (host) => host.changeNetwork(host.world.pick([0, 1000, 8000, 40000])),
 };
-const HARMLESS = ['connect', 'connectBoth', 'addTrack', 'addTrackOnBoth', 'closeChannel',
-                  'reopenChannel', 'reportOnline'];
+const HARMLESS = ['connect', 'connectBoth', 'addTrack', 'addTrackOnBoth', 'removeTrack',
+                  'closeChannel', 'reopenChannel', 'reportOnline'];
 
 function startOutage(world) {
   const all = ['lost', 'delayed', 'repeated', errorWith('unavailable', 429),
@@ -78,6 +84,7 @@ async function checkChannels(world, hosts, isStrict) {
   await world.clock.advance(5000);
   for (const { received, label } of unclosed.flat())
     assert(received.includes(text), `${label} is open, but delivers nothing`);
+  for (const { kind, page } of hosts) if (kind === 'current') checkDelivery(page, isStrict);
   for (const [i, host] of hosts.entries())
     if (i === 0 || isStrict)
       assert.equal(host.connections.length, Math.min(1, labels[i].length), 'connections are left');
@@ -103,11 +110,22 @@ async function checkConnect(world, [host, other]) {
   return attempt.channel;
 }
 
+/* Changes a track while one side's messages keep failing, which no repetition can overcome. */
+async function checkLastingFault(world, hosts) {
+  const { id } = world.pick(hosts), fault = world.pick(LASTING_FAULTS);
+  world.log('LASTING FAULT', id, `${fault}`);
+  world.faultOf = (signal, from) => signal && from === id && fault;
+  await checkTrackChange(world.pick(hosts).page.openChannels[0], () => world.clock.advance(40000));
+  world.faultOf = () => undefined;
+}
+
 async function play(world, kinds) {
   const hosts = world.pick([['a', 'b'], ['b', 'a']]).map((id, i) => world.add(id, kinds[i]));
   /* Release 1.9.0 loses tracks and calls by itself, and needs its messages in order. */
   const isStrict = world.reorders = kinds[0] === kinds[1];
   const isHarmless = world.random() < 0.5;
+  for (const host of hosts.filter(({ kind }) => kind === 'current'))
+    Object.assign(host, { application: runApplication, opensLate: world.random() < 0.3 });
   world.closedLabels = new Set();
   world.gatheringMs = world.pick([50, 400]);
   world.needsRelay = world.random() < 0.3;
@@ -133,6 +151,8 @@ async function play(world, kinds) {
   assert.equal(hosts[0].page.timers.size, 0, 'a timer is still running');
   assert(!(await checkConnect(world, hosts)).sawClose, 'a new channel was closed');
   await checkChannels(world, hosts, isStrict);
+  if (isStrict && kinds[0] === 'current' && world.random() < 0.2)
+    await checkLastingFault(world, hosts);
 
   for (const channel of world.pick(hosts).page.openChannels) channel.close();
   await world.clock.advance(10000);
