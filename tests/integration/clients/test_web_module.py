@@ -191,3 +191,7 @@ def test_a_page_remembers_its_handled_messages():
 @pytest.mark.parametrize("name", ["connect_timeout", "unloading", "unreachable"])
 def test_absent_nodes_and_members(name):
     node_tests(name)
+
+
+def test_events_wait_for_their_first_listener():
+    node_tests("held_events")
