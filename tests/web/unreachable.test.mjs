@@ -43,6 +43,7 @@ function testPair(title, conditions, play) {
 }
 
 const isAnswer = (data) => data?.rtc?.description?.type === 'answer';
+const isProbe = (data) => data && Object.keys(data).join() === 'member';
 const NO_PATH = { needsRelay: true, relays: [] };
 const DEAD_RELAYS = { needsRelay: true, deadRelays: new RoomWorld(SEED).relays };
 
@@ -92,6 +93,9 @@ for (const side of ['caller', 'callee']) {
     pair[side].host.sleep(MANY_CALLS_MS);
     await pair.advance(MANY_CALLS_MS / 2);
     assert.deepEqual(reports, [[pair[side].id, 'timeout']]);
+    pair[side].isSubscribed = false;
+    await pair.advance(2 * CALL_MS);
+    assert.deepEqual(reportsOf(pair[otherSide]), []);
   });
 
   const departures = { leaves: ({ room }) => room.leave(), reloads: ({ host }) => host.reload() };
@@ -129,7 +133,7 @@ testPair('a call that its caller cancels causes no event', NO_PATH, async (pair)
   pair.checkCodes([]);
 });
 
-testPair('a channel that loses its path and is replaced causes no event', {}, async (pair) => {
+testPair('a lost path that is found again causes no event', { relays: [] }, async (pair) => {
   const { world, callee, advance } = pair;
   await advance(20000);
   const { session } = world.sent.find(({ data }) => data.rtc).data.rtc;
@@ -159,6 +163,30 @@ testPair('a member that has no node reports nobody', NO_PATH, async (pair) => {
   await pair.advance(2 * MANY_CALLS_MS);
   pair.checkCodes([]);
 });
+
+testPair('members that have a channel are not probed', {}, async ({ world, caller, advance }) => {
+  await advance(5000);
+  caller.room.onNetworkChange();
+  await advance(MANY_CALLS_MS);
+  assert(!world.sent.some(({ data }) => isProbe(data)));
+});
+
+for (const [what, change] of Object.entries({
+  'the member has joined': ({ world }) => { world.needsRelay = false; },
+  'the room was left': ({ world }) => world.members.forEach(({ room }) => room.leave()),
+}))
+  testPair(`a slow probe causes no event once ${what}`, NO_PATH, async (pair) => {
+    const { world, advance } = pair, publish = world.publish.bind(world), pending = [];
+    world.publish = (sender, group, data) => (isProbe(data)
+      ? new Promise((resolve) => pending.push(resolve)) : publish(sender, group, data));
+    await advance(CALL_MS);
+    change(pair);
+    await advance(2 * CALL_MS);
+    assert(pending.length >= 2);
+    for (const resolve of pending) resolve(1);
+    await advance(100);
+    pair.checkCodes([]);
+  });
 
 testPair('a late listener gets the unreachable members', NO_PATH, async (pair) => {
   const { world, caller, callee, advance } = pair, third = world.join(undefined, 3), seen = [];
