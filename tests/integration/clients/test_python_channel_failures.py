@@ -165,8 +165,8 @@ async def test_other_reader_keeps_the_channel(cluster, caplog, reader):
     async with worker_and_caller(cluster, *callbacks) as (worker, caller):
         channel = await caller.connect("worker")
         await judged(worker, caplog)
+        assert inner_channels(worker)[0].is_open and not warnings(caplog)
         await assert_echoes(channel)
-        assert not warnings(caplog)
 
 
 async def test_pending_transfer_keeps_the_channel(cluster, caplog):
