@@ -13,7 +13,7 @@ from .transfer_messages import OnProgress, Transfer, check_on_progress
 from .transfer_receiver import MAX_BYTES, check_max_bytes
 from .transfer_sender import bytes_of, copy_description
 from .transfers import Transfers
-from .unread import MessageQueue
+from .unread import MessageQueue, UnreadLimit
 from .usage import Usage
 
 MESSAGE_MAX_BYTES = 64 * 1024  # the largest message that all browsers accept
@@ -70,23 +70,25 @@ class Channel:
     """
 
     def __init__(
-        self, peer_id: str, raw: Any, closed: Callable[[Channel], None], transfers: Transfers,
-        unread: MessageQueue, send_reason: Callable[[Channel, str], asyncio.Future[None]],
+        self, peer_id: str, raw: Any, closed: Callable[[Channel], None],
+        transfers: Transfers | None = None, unread: MessageQueue | None = None,
+        send_reason: Callable[[Channel, str], asyncio.Future[None]] | None = None,
     ) -> None:
         self.peer_id = peer_id
         self.label: str = raw.label
         self.raw = raw
         self.close_reason: AuroraLinkError | None = None
         self._told_closed = closed
-        self._unread, self._send_reason = unread, send_reason
+        self._unread = unread or MessageQueue(raw, UnreadLimit(math.inf))
+        self._send_reason = send_reason
         self._usage = Usage(self)
         self._reader_count = 0  # pending calls of receive() and receive_bytes()
         self._aborting: asyncio.Future[None] | None = None
         self._closing: asyncio.Future[None] | None = None
-        self._transfers = transfers
+        self._transfers = transfers or Transfers(peer_id, lambda *_: None)
         self._sender, self._receiver = self._transfers.add_parent(raw, self._transfer_error)
         self._receiver.on_reason = self._set_reason
-        unread.on_overflow = self._overflowed
+        self._unread.on_overflow = self._overflowed
         raw.on("close", self.end)
 
     @property
@@ -203,7 +205,7 @@ class Channel:
     def _abort(self, reason: str) -> None:
         """Closes the channel with an error on both sides."""
         self._set_reason(reason)
-        if self.is_open:
+        if self.is_open and self._send_reason is not None:
             self._aborting = self._send_reason(self, reason)
 
     def _overflowed(self) -> None:
