@@ -39,6 +39,9 @@ APPLICATION = """const errors = [], senders = [];
       paint: () => context.fillRect(0, 0, 10, 10),
     };"""
 
+IS_NEGOTIATED = """return connection.getTransceivers().every(
+    ({ sender, currentDirection }) => !sender.track || currentDirection?.startsWith('send'))"""
+
 
 @pytest.fixture(scope="module")
 def site(shared_lab: Lab) -> Iterator[tuple[list[str], str]]:  # noqa: F811
@@ -91,6 +94,8 @@ def share(source: Channel, target: Channel, count: int) -> None:
     expected = len(target.state()["tracks"]) + count
     evaluate(source, f"application.share({count})")
     target.wait_for(lambda seen: len(seen["tracks"]) == expected, f"track {expected} arrives")
+    # Until then, the browser would reuse the transceiver, and descriptions would not grow.
+    source.wait_for(lambda _: evaluate(source, IS_NEGOTIATED), "the answer is applied")
 
 
 def check_last_share(source: Channel, target: Channel) -> None:
