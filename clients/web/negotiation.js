@@ -5,7 +5,7 @@ import { AuroraError, isNodeFault } from './error.js';
 import { END_CLOSED, END_NEGOTIATION_FAILED, END_NO_PATH, END_UNKNOWN_SESSION, resolveExtensionIds,
          summarize, winsCollision, withCheckPriority, withRole } from './signals.js';
 import { NamedTimers } from './timers.js';
-import { directionsOf, isLarge, isRefusal, reportTrackError } from './track_errors.js';
+import { directionsOf, isLarge, isRefusal, recordStreams, reportTrackError } from './tracks.js';
 
 /* How long a description waits for candidates, which would otherwise need a message each. */
 const GATHERING_MS = 150;
@@ -120,6 +120,8 @@ export class Negotiation {
   /** Messages whose last transmission has failed. @type {WeakSet<Signal>} */
   #unsent = new WeakSet();
   #offeredDirections = '';
+  /** The streams that addTrack() got since our last offer. @type {Map<RTCRtpSender, any[]>} */
+  #addedStreams = new Map();
   #peerDecompresses = false;
   /** Keeps later messages behind one that is being compressed. @type {Promise<Signal>} */
   #encoding = Promise.resolve({ session: '' });
@@ -172,6 +174,7 @@ export class Negotiation {
     });
     connection.addEventListener('icecandidate', ({ candidate }) => this.#onCandidate(candidate));
     connection.addEventListener('connectionstatechange', () => this.#onConnectionState());
+    recordStreams(connection, this.#addedStreams);
     this.connection = connection;
     this.#onChange();
   }
@@ -210,6 +213,7 @@ export class Negotiation {
     const iceRestart = this.#needsRestart;
     if (iceRestart) await this.#addRelays();
     this.#offeredDirections = directionsOf(this.connection);
+    this.#addedStreams.clear();
     const created = await this.connection.createOffer({ iceRestart });
     const sdp = resolveExtensionIds(created.sdp ?? '', this.connection.localDescription?.sdp ?? '');
     /** @type {Signal} */
@@ -315,6 +319,7 @@ export class Negotiation {
   async #onAnswer(offer, answer) {
     const restarts = this.#beginRound(answer);
     if (offer.round !== 1) await this.connection.setLocalDescription(offer.description);
+    for (const [sender, streams] of this.#addedStreams) sender.setStreams?.(...streams);
     this.#needsOffer = false;
     if (restarts && this.#defersAnswers) await this.#awaitCandidate(this.#completedRounds + 1);
     await this.#applyRemote(answer, restarts);

@@ -128,6 +128,24 @@ def test_successive_shares_arrive_in_a_room(call: Call) -> None:
     share_repeatedly(source, target, 15)
 
 
+REPLACE_DURING_OFFER = """const { createOffer } = connection;
+    connection.createOffer = async (options) => {
+      connection.createOffer = createOffer;
+      const offer = await connection.createOffer(options);
+      application.unshare();
+      application.share(1);
+      return offer;
+    };
+    application.share(1);"""
+
+
+@pytest.mark.parametrize("browser", ["chromium", in_release_check("firefox")])
+def test_share_that_replaces_an_unanswered_one_arrives(call: Call, browser: str) -> None:
+    source, target = call(browser, "chromium")
+    evaluate(source, REPLACE_DURING_OFFER)
+    target.wait_for(lambda seen: len(seen["tracks"]) == 2, "both streams arrive")
+
+
 @pytest.mark.release_check("negotiates descriptions of half a megabyte")
 @pytest.mark.parametrize("first, second, in_room", [
     ("chromium", "chromium", False), ("chromium", "firefox", True), ("firefox", "chromium", False),

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* track_errors.js - tells the application of a change of tracks that does not take effect */
+/* tracks.js - observes the application's changes of tracks, and reports those that fail */
 import { AuroraError } from './error.js';
 
 /* Nodes refuse some clients' messages above 64 KiB. This leaves room for the envelope. */
@@ -22,6 +22,19 @@ export const isLarge = (sent) => JSON.stringify(sent).length > LARGE_SIGNAL_CHAR
  * @param {RTCPeerConnection} connection */
 export const directionsOf = (connection) =>
   connection.getTransceivers?.().map(({ direction }) => `${direction}`).join();
+
+/** While an offer awaits its answer, addTrack() may reuse one of its senders. When that offer is
+ * applied, Chromium resets the sender's streams, and the other side would never get the new ones.
+ * No method returns a sender's streams, so this records them for setStreams().
+ * @param {RTCPeerConnection} connection @param {Map<RTCRtpSender, MediaStream[]>} added */
+export function recordStreams(connection, added) {
+  const { addTrack } = connection;
+  connection.addTrack = (track, ...streams) => {
+    const sender = addTrack.call(connection, track, ...streams);
+    added.set(sender, streams);
+    return sender;
+  };
+}
 
 /** Fires `error` on the connection, once for each description.
  * @param {{connection: RTCPeerConnection, peerId: string}} negotiation
