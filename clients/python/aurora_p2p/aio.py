@@ -42,7 +42,6 @@ T = TypeVar("T")
 CONNECT_TIMEOUT_S = 30.0
 # How long a callback can delay the next one about the same subject, which it may be waiting for.
 BUSY_S = 10.0
-UNUSED_S = 1.0  # how long the other callbacks may take to use a channel, after one has raised
 CONSTRUCTOR = inspect.signature(AuroraP2PClient)
 Link = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 AsyncHandler = Callable[
@@ -227,7 +226,7 @@ class AsyncAuroraP2PClient(Hearer):
         def announce(channel: Channel) -> None:
             if not listeners:
                 channel.close()
-            self._callbacks.fire("on_connection", channel._usage.handle())
+            self._callbacks.fire("on_connection", channel)
 
         return Transport(
             own_id=lambda: self.peer_id,
@@ -374,6 +373,9 @@ async def _called(
     before: asyncio.Event | None, released: asyncio.Event, callback: Callable[..., Any],
     arguments: tuple[Any, ...],
 ) -> None:
+    channel = arguments[0] if arguments and isinstance(arguments[0], Channel) else None
+    if channel is not None:
+        channel._add_reader()
     if before is not None:
         await before.wait()
     timer = asyncio.get_running_loop().call_later(BUSY_S, released.set)
@@ -382,10 +384,9 @@ async def _called(
             with ending(arguments):
                 await complete_async(callback(*arguments))
     except Exception:
-        if arguments and isinstance(arguments[0], Channel):
-            arguments[0]._usage.report_exception(UNUSED_S)
-        else:
-            log.exception("a callback raised an exception")
+        log.exception("a callback raised an exception")
+        if channel is not None:
+            channel._callback_failed()
     finally:
         timer.cancel()
 

@@ -4,9 +4,9 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import math
-from typing import Any, Callable, Iterator
+import weakref
+from typing import Any, Callable
 
 from .errors import AuroraArgumentError, AuroraLinkError, log
 from .transfer_messages import OnProgress, Transfer, check_on_progress
@@ -14,13 +14,15 @@ from .transfer_receiver import MAX_BYTES, check_max_bytes
 from .transfer_sender import bytes_of, copy_description
 from .transfers import Transfers
 from .unread import MessageQueue, UnreadLimit
-from .usage import Usage
 
 MESSAGE_MAX_BYTES = 64 * 1024  # the largest message that all browsers accept
 AHEAD_MAX_BYTES = 1024 * 1024  # send() blocks while the send buffer holds more than this
 LOOK_S = 0.01  # how often to check the send buffer
 LIMIT_MAX = 65535  # of retransmissions and of a message's lifetime, as in browsers
-OVERFLOW_REASON = "the channel had too many unread messages"  # the other peer gets this text
+# The other peer gets these texts.
+OVERFLOW_REASON = "the channel had too many unread messages"
+EXCEPTION_REASON = "the channel's callback raised an exception"
+HANDOVER_S = 1.0  # how long a task may take to read a channel that it got from a failed callback
 
 
 def channel_options(
@@ -66,7 +68,7 @@ class Channel:
     Once the channel has closed, `close_reason` is None if either program has closed the channel or
     its client. Otherwise, it is an AuroraLinkError whose `code` names the cause. The code is
     "refused" on both sides if a client has closed the channel because of too many unread messages,
-    or because its callback raised an exception and the program no longer refers to the channel.
+    or because its callback raised an exception and nothing else was reading it.
     """
 
     def __init__(
@@ -81,8 +83,7 @@ class Channel:
         self._told_closed = closed
         self._unread = unread or MessageQueue(raw, UnreadLimit(math.inf))
         self._send_reason = send_reason
-        self._usage = Usage(self)
-        self._reader_count = 0  # pending calls of receive() and receive_bytes()
+        self._readers: weakref.WeakSet[asyncio.Task[Any]] = weakref.WeakSet()
         self._aborting: asyncio.Future[None] | None = None
         self._closing: asyncio.Future[None] | None = None
         self._transfers = transfers or Transfers(peer_id, lambda *_: None)
@@ -96,23 +97,9 @@ class Channel:
         """True while messages can be sent."""
         return bool(self.raw.readyState == "open") and not (self._closing or self._aborting)
 
-    @property
-    def _is_being_read(self) -> bool:
-        return self._reader_count > 0 or self._unread.has_listener
-
-    @contextlib.contextmanager
-    def _reading(self) -> Iterator[None]:
-        self._reader_count += 1
-        try:
-            yield
-        finally:
-            self._reader_count -= 1
-            self._usage.is_used = True
-
     async def send(self, data: str | bytes) -> None:
         """Sends a message. Waits while the send buffer is full. Raises AuroraLinkError when the
         channel is closed."""
-        self._usage.is_used = True
         size = len(data.encode("utf-8") if isinstance(data, str) else data)
         if size > MESSAGE_MAX_BYTES:
             raise AuroraArgumentError(
@@ -127,8 +114,8 @@ class Channel:
     async def receive(self) -> str | bytes:
         """Returns the next message. Raises AuroraLinkError when the channel is closed and all
         messages have been read."""
-        with self._reading():
-            message = await self._unread.get()
+        self._add_reader()
+        message = await self._unread.get()
         if message is None:
             raise self._closed_error() from self.close_reason
         return message
@@ -151,7 +138,6 @@ class Channel:
         is "too-large", "cancelled", "nonsense", "refused" if the other client is too old, or that
         of `close_reason` or else "unavailable" if the channel closes.
         """
-        self._usage.is_used = True
         check_on_progress(on_progress)
         description = copy_description(description)
         with bytes_of(data) as view:
@@ -172,8 +158,8 @@ class Channel:
         check_on_progress(on_progress)
         if not self.is_open:
             raise self._transfer_error()
-        with self._reading():
-            return await self._receiver.receive(max_bytes, on_progress)
+        self._add_reader()
+        return await self._receiver.receive(max_bytes, on_progress)
 
     def _transfer_error(self) -> AuroraLinkError:
         error = self._closed_error()
@@ -197,6 +183,20 @@ class Channel:
     async def _close(self) -> None:
         await self.arrived()
         self.raw.close()
+
+    def _add_reader(self) -> None:
+        """Notes that the current task reads the channel, or may do so because it is a callback."""
+        if task := asyncio.current_task():
+            self._readers.add(task)
+
+    def _callback_failed(self) -> None:
+        asyncio.get_running_loop().call_later(HANDOVER_S, self._close_if_unread)
+
+    def _close_if_unread(self) -> None:
+        """A reader counts until its task ends, because it may be busy with the last message."""
+        is_read = self._unread.has_listener or not all(task.done() for task in self._readers)
+        if self.is_open and not is_read:
+            self._abort(EXCEPTION_REASON)
 
     def _set_reason(self, reason: str) -> None:
         error = AuroraLinkError(f"{self.peer_id}: {reason}", "refused")
@@ -239,5 +239,4 @@ class Channel:
     def end(self) -> None:
         """Called by aiortc when the channel is closed."""
         self._unread.close()
-        self._usage.stop_watching()
         self._told_closed(self)

@@ -43,9 +43,6 @@ ORDINARY_CODES = ("unknown-peer", "unavailable", "aborted")  # caused by members
 SILENT_CODES = ("no-path", "timeout")  # a member that leaves during a call can cause these too
 LEAVING_S = 1.0  # how long such a member may take to unsubscribe
 PRESENCE_S = 10.0  # the mean interval between checks whether an unreachable member has gone
-# How long a program may take to use a channel through `members`, after a callback for `join` has
-# raised. This is less than STABLE_S, so that the delays grow if the callback raises every time.
-UNUSED_S = 5.0
 
 
 def _jittered(seconds: float) -> float:
@@ -117,10 +114,7 @@ class Room:
     def members(self) -> dict[str, Channel]:
         """The channels to the other members, by member ID. This is a copy, so a loop over it may
         await."""
-        return {
-            member: one.channel._usage.handle()
-            for member, one in self._contacts.items() if one.channel
-        }
+        return {member: one.channel for member, one in self._contacts.items() if one.channel}
 
     # --- Events ---
 
@@ -296,14 +290,14 @@ class Room:
         contact.channel, contact.opened_at = channel, now_s()
         channel.raw.on("close", lambda: self._remove(contact, channel))
         contact.changing.changed()
-        self._emit("join", channel._usage.handle())
+        self._emit("join", channel)
 
     def _remove(self, contact: _Contact, channel: Channel) -> None:
         if contact.channel is channel:
             contact.channel = None
             channel.close()
             contact.changing.changed()
-            self._emit("leave", channel._usage.handle())
+            self._emit("leave", channel)
 
     # --- Unreachable members ---
 
@@ -367,10 +361,11 @@ def _code_of(error: AuroraError | None) -> str | None:
 
 
 async def _call(event: str, callback: Callable[..., Any], arguments: tuple[Any, ...]) -> None:
+    if event == "join":
+        arguments[0]._add_reader()
     try:
         await complete_async(callback(*arguments))
     except Exception:
+        log.exception("a callback raised an exception")
         if event == "join":
-            arguments[0]._usage.report_exception(UNUSED_S)
-        else:
-            log.exception("a callback raised an exception")
+            arguments[0]._callback_failed()

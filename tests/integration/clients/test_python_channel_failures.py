@@ -7,7 +7,6 @@ import contextlib
 import gc
 import logging
 import math
-import weakref
 
 import pytest
 
@@ -17,7 +16,7 @@ from test_python_rooms import NAME, assert_connected, clients, join
 from test_python_rtc import assert_works, close_code, lose_first, offer, pair, tap  # noqa: F401
 from test_python_rtc import until
 from aurora_p2p import AsyncAuroraP2PClient, AuroraArgumentError, AuroraLinkError
-from aurora_p2p import aio, room as room_module
+from aurora_p2p import channel as channel_module, room as room_module
 
 pytestmark = [pytest.mark.extended("needs aiortc"), pytest.mark.usefixtures("own_network")]
 
@@ -27,8 +26,7 @@ LIMIT_BYTES = 20_000
 
 @pytest.fixture(autouse=True)
 def quick_checks(monkeypatch):
-    monkeypatch.setattr(aio, "UNUSED_S", 0.01, raising=False)
-    monkeypatch.setattr(room_module, "UNUSED_S", 0.01, raising=False)
+    monkeypatch.setattr(channel_module, "HANDOVER_S", 0.01)
 
 
 @contextlib.asynccontextmanager
@@ -61,16 +59,17 @@ def warnings(caplog):
     return [one.getMessage() for one in caplog.records if one.levelno == logging.WARNING]
 
 
-def inner_channels(client):
-    """Returns the library's own objects, which do not count as references of the program."""
-    return [one for calls in client._calls._calls.values() for one in calls[-1]._channels]
+@pytest.fixture(name="judged")
+def judged_channels(monkeypatch):
+    """A queue of the channels on which the client has decided, after a callback's exception."""
+    judged, decide = asyncio.Queue(), channel_module.Channel._close_if_unread
 
+    def record(channel):
+        decide(channel)
+        judged.put_nowait(channel)
 
-async def judged(client, caplog):
-    """Waits until a callback has raised, and the client has decided on its only channel."""
-    await until(lambda: SECRET in caplog.text)
-    (channel,) = inner_channels(client)
-    await until(lambda: warnings(caplog) or channel._usage.watching.done())
+    monkeypatch.setattr(channel_module.Channel, "_close_if_unread", record)
+    return judged
 
 
 # --- Callbacks that raise ---
@@ -81,15 +80,13 @@ async def test_exception_closes_the_only_channel_with_a_reason_on_both_sides(clu
         await channel.receive_bytes()
         lose_first(channel, "DataChunk")
         await channel.send("last words")
-        cycle = [channel]
-        cycle.append(cycle)
         fail(channel)
 
-    async with worker_and_caller(cluster, lambda _: None, serve) as (worker, caller):
+    accepted = asyncio.Queue()
+    async with worker_and_caller(cluster, accepted.put_nowait, serve) as (worker, caller):
         sent = tap(worker)
         channel = await caller.connect("worker")
-        await until(lambda: inner_channels(worker))
-        (other,) = inner_channels(worker)
+        other = await accepted.get()
         await channel.send_bytes(b"request")
         with pytest.raises(AuroraLinkError) as failure:
             await channel.receive_bytes()
@@ -125,35 +122,21 @@ async def test_exception_spares_the_other_channels_of_the_call(cluster):
         assert await close_code(innocent) is None
 
 
-@pytest.mark.parametrize("container", [list, weakref.WeakSet])
-async def test_stored_channel_survives_an_exception_until_it_is_used(cluster, caplog, container):
-    """A queue, a task that has not read yet, and a list of recipients all refer to the channel."""
-    stored = container()
-
-    def store(channel):
-        (stored.append if container is list else stored.add)(channel)
-        fail(channel)
-
-    async with worker_and_caller(cluster, store) as (worker, caller):
-        channel = await caller.connect("worker")
-        await judged(worker, caplog)
-        await next(iter(stored)).send("late")
-        stored.clear()
-        await inner_channels(worker)[0]._usage.watching
-        assert await channel.receive() == "late" and inner_channels(worker)[0].is_open
-
-
-async def test_stored_channel_closes_once_it_is_dropped_unused(cluster, caplog):
+async def test_stored_channel_that_nothing_reads_is_closed(cluster):
     stored = []
-    async with worker_and_caller(cluster, stored.append, fail) as (worker, caller):
+
+    async def read_and_fail(channel):
+        stored.append(channel)
+        fail(await channel.receive())
+
+    async with worker_and_caller(cluster, read_and_fail) as (_, caller):
         channel = await caller.connect("worker")
-        await judged(worker, caplog)
-        assert len(warnings(caplog)) == 1 and stored.pop().is_open
-        assert await close_code(channel) == "refused"
+        await channel.send("request")
+        assert await close_code(channel) == stored[0].close_reason.code == "refused"
 
 
 @pytest.mark.parametrize("reader", ["task", "callback", "raw"])
-async def test_other_reader_keeps_the_channel(cluster, caplog, reader):
+async def test_other_reader_keeps_the_channel(cluster, judged, reader):
     def hand_over(channel):
         if reader == "task":
             asyncio.ensure_future(echo(channel))
@@ -162,26 +145,46 @@ async def test_other_reader_keeps_the_channel(cluster, caplog, reader):
         fail(channel)
 
     callbacks = [hand_over, echo] if reader == "callback" else [hand_over]
-    async with worker_and_caller(cluster, *callbacks) as (worker, caller):
+    async with worker_and_caller(cluster, *callbacks) as (_, caller):
         channel = await caller.connect("worker")
-        await judged(worker, caplog)
-        assert inner_channels(worker)[0].is_open and not warnings(caplog)
+        assert (await judged.get()).is_open
         await assert_echoes(channel)
 
 
-async def test_pending_transfer_keeps_the_channel(cluster, caplog):
+@pytest.mark.parametrize("place", ["connection", "join"])
+async def test_callback_that_is_busy_keeps_the_channel(cluster, judged, place):
+    loaded = asyncio.Event()
+
+    async def load_model(_channel):
+        await loaded.wait()
+
+    if place == "connection":
+        async with worker_and_caller(cluster, fail, load_model) as (_, caller):
+            await caller.connect("worker")
+            assert (await judged.get()).is_open
+            loaded.set()
+    else:
+        async with clients(*[cluster.start(1)] * 2) as (a, b):
+            room = await a.join_room(NAME)
+            room.on("join", fail)
+            room.on("join", load_model)
+            await b.join_room(NAME)
+            assert (await judged.get()).is_open
+            loaded.set()
+
+
+async def test_pending_transfer_keeps_the_channel(cluster, judged):
     tasks = []
 
-    async def hand_over(channel):
+    def hand_over(channel):
         tasks.append(asyncio.ensure_future(channel.receive_bytes()))
-        await asyncio.sleep(0)
         fail(channel)
 
-    async with worker_and_caller(cluster, hand_over) as (worker, caller):
+    async with worker_and_caller(cluster, hand_over) as (_, caller):
         channel = await caller.connect("worker")
-        await judged(worker, caplog)
+        assert (await judged.get()).is_open
         await channel.send_bytes(b"tensor")
-        assert (await tasks[0]).data == b"tensor" and not warnings(caplog)
+        assert (await tasks[0]).data == b"tensor"
 
 
 async def test_room_reconnects_with_growing_delays_after_an_exception(cluster, monkeypatch):
@@ -197,19 +200,6 @@ async def test_room_reconnects_with_growing_delays_after_an_exception(cluster, m
         await until(lambda: len(reasons) >= 6)
         assert {reason.code for reason in reasons} == {"refused"} and max(counts) >= 2
         assert not unreachable
-
-
-async def test_room_that_only_sends_to_its_members_keeps_them(cluster, caplog, monkeypatch):
-    monkeypatch.setattr(room_module, "UNUSED_S", 0.5)
-    async with clients(*[cluster.start(1)] * 2) as (a, b):
-        one, two = await join(a), await join(b)
-        await assert_connected(one, two)
-        one.on("join", fail)
-        while SECRET not in caplog.text:
-            await asyncio.sleep(0)
-        await one.members[two.member_id].send("news")
-        await one.members[two.member_id]._usage.watching
-        assert one.members[two.member_id].is_open
 
 
 # --- Unread messages ---
