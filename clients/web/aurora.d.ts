@@ -5,7 +5,10 @@
 type Browser<Name extends string> =
   typeof globalThis extends Record<Name, { prototype: infer Type }> ? Type : any;
 export type PeerChannel = Browser<'RTCDataChannel'> & TransferMethods & {
-  /** The channel's connection, to which either side can add audio or video. */
+  /**
+   * The channel's connection, to which either side can add audio or video. If such a change does
+   * not take effect, the connection fires `error`, with an AuroraError in the event's `error`.
+   */
   connection: Browser<'RTCPeerConnection'>;
   /** After `close`: what broke the connection, or null if a program has closed the channel. */
   closeReason?: AuroraError | null;

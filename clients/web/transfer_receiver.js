@@ -36,6 +36,8 @@ export class Receiver {
   #buffer = null;
   #receivedBytes = 0;
   #peerId;
+  /** Why the other side is about to close the parent channel. @type {AuroraError | null} */
+  closeReason = null;
 
   /** @param {string} peerId */
   constructor(peerId) {
@@ -88,7 +90,9 @@ export class Receiver {
 
   /** @param {any} message */
   #onMessage(message) {
-    const { type, id, size, description = null } = message ?? {};
+    const { type, id, size, reason, description = null } = message ?? {};
+    if (type === 'close' && typeof reason === 'string')
+      this.closeReason = new AuroraError('refused', `${this.#peerId}: ${reason.slice(0, 200)}`);
     const isOffer = type === 'offer';
     if (isOffer || (type === 'cancel' && id === this.#offer?.id))
       this.#finish(cancelledError(this.#peerId));

@@ -86,6 +86,7 @@ export class Transfers {
   /** @param {Channel} parent */
   #onParentClose(parent) {
     const streamId = this.#streamIds.get(parent) ?? '';
+    parent.closeReason ??= this.#receivers.get(streamId)?.closeReason ?? null;
     const error = parent.closeReason ?? closedError(this.#negotiation.peerId);
     this.#senders.get(parent)?.close(error);
     if (this.#isEnded) this.#senders.get(parent)?.abort(error);

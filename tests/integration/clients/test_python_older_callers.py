@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a caller with release 1.10.0 sees if a Python program's callback raises an exception."""
+"""What a caller of today or of 1.10.0 sees if a Python program's callback raises an exception."""
 
 import asyncio
 
 import pytest
 
 from own_network import own_network  # noqa: F401 (a fixture)
-from releases import RELEASES
+from releases import RELEASES, TODAY
 from rtc_peers import Runtime
 from aurora_p2p import AsyncAuroraP2PClient
 
@@ -32,21 +32,25 @@ def call(runtime, url):
     caller = runtime.peer("caller", [url])
     last, further = caller.connect("worker"), caller.connect("worker")
     further.send("fail")
-    further.wait_closed()
+    further_reason = further.wait_closed()["close_reason"]
     last.ping()
     last.send("fail")
-    return last.wait_closed()["close_reason"]
+    return further_reason, last.wait_closed()["close_reason"]
 
 
-@pytest.mark.parametrize("kind", ["python", "chromium"])
-async def test_other_channel_survives_and_the_last_one_gets_the_reason(cluster, tmp_path, kind):
+@pytest.mark.parametrize("kind, release", [("python", RELEASE), ("chromium", RELEASE),
+                                           ("chromium", TODAY)], ids=["python", "old", "today"])
+async def test_other_channel_survives_and_the_last_one_gets_the_reason(
+    cluster, tmp_path, kind, release
+):
     url = cluster.start(1)[0].url("")
-    runtime = Runtime(kind, tmp_path / kind, RELEASE, flags=FLAGS[kind])
+    runtime = Runtime(kind, tmp_path / kind, release, flags=FLAGS[kind])
     try:
         async with AsyncAuroraP2PClient(url, "worker", 0) as worker:
             worker.on("connection", serve)
             await worker.start_heartbeat()
-            reason = await asyncio.to_thread(call, runtime, url)
+            further_reason, reason = await asyncio.to_thread(call, runtime, url)
     finally:
         runtime.close()
     assert reason["code"] == "refused" and "text of the exception" not in reason["error"]
+    assert release != TODAY or further_reason["code"] == "refused"
