@@ -42,12 +42,16 @@ class UnreadLimit:
         self._total_bytes += size_bytes
         if size_bytes < 0 or self._total_bytes <= self.max_bytes:
             return
-        for queue in self.queues:
-            queue.drop_copies()
+        self._drop_copies()
         if self._is_exceeded() and any(one.is_closed and one.size_bytes for one in self.queues):
             gc.collect()  # a channel that the program has dropped must not displace another one
         while self._is_exceeded():
             max(self.queues, key=lambda one: one.size_bytes).overflow()
+
+    def _drop_copies(self) -> None:
+        """In add(), this loop's variable would keep a queue from being collected."""
+        for queue in self.queues:
+            queue.drop_copies()
 
     def _is_exceeded(self) -> bool:
         self._total_bytes = sum(queue.size_bytes for queue in self.queues)
