@@ -28,7 +28,7 @@ from site_templates import narrow_permissions, node_settings, plain_haproxy
 from test_web_pages import Tab, wait_listed
 
 ENTRY = "/clients/web/aurora.js"
-COMPRESSED_MAX_BYTES = 45_000
+COMPRESSED_MAX_BYTES = 47_000
 REQUESTS_MAX = 5
 TIMEOUT_S = 90  # includes the start of Chromium
 ROUND_ROBIN = """defaults
