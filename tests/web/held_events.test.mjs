@@ -95,6 +95,20 @@ testCall('a loop that awaits each message gets all', async ({ channel, seen, ...
   assert.deepEqual(seen, ['one', 'two', 'three']);
 });
 
+testCall('a steady stream of messages does not keep the backlog', async (call) => {
+  call.arrive('one', 'two', 'three');
+  call.channel.onmessage = call.record;
+  let sentCount = 3, backlogCount;
+  const send = () => {
+    call.arrive('more');
+    backlogCount = ++sentCount - call.seen.length;
+    if (sentCount < 20) call.host.page.post(0, send);
+  };
+  call.host.page.post(0, send);
+  await call.advance();
+  assert.equal(backlogCount, 0);
+});
+
 testCall('nothing waits after a listener that came in time', async ({ channel, ...call }) => {
   channel.addEventListener('message', call.record, { once: true });
   call.arrive('one', 'ignored');
@@ -192,6 +206,17 @@ testCall('tracks wait for their first listener, except removed ones', async (cal
   call.channel.connection.ontrack = call.record;
   await call.advance();
   assert.deepEqual(call.seen, [first.mid, last.mid]);
+});
+
+testCall('a track is also removed if its sender still receives', async ({ channel, ...call }) => {
+  const { connection } = channel;
+  call.remote.connection.addTransceiver('video');
+  await call.advance();
+  const { remoteDescription } = connection;
+  remoteDescription.sdp = remoteDescription.sdp.replace('a=sendonly', 'a=recvonly');
+  connection.ontrack = call.record;
+  await call.advance();
+  assert.deepEqual(call.seen, []);
 });
 
 testCall("a held track reaches Firefox's `ontrack`", async ({ host, channel, ...call }) => {
