@@ -24,6 +24,7 @@ const bytesOf = ({ data }) => data?.length ?? data?.byteLength ?? data?.size ?? 
  */
 export function holdEvents(target, type, peerId, defer, isObsolete) {
   const add = target.addEventListener.bind(target), property = `on${type}`;
+  const { dispatchEvent } = target;
   /** @type {E[]} */
   const held = [];
   /** The copy that is being dispatched. @type {Event | undefined} */
@@ -38,7 +39,8 @@ export function holdEvents(target, type, peerId, defer, isObsolete) {
     return /** @type {E} */ (held.shift());
   };
   /** A stopped event stays stopped, so this dispatches a copy. @param {any} event */
-  const repeat = (event) => target.dispatchEvent(copy = new event.constructor(event.type, event));
+  const repeat = (event) =>
+    dispatchEvent.call(target, copy = new event.constructor(event.type, event));
   const deliver = () => {
     if (!isDue()) return;
     const event = take();
@@ -58,8 +60,8 @@ export function holdEvents(target, type, peerId, defer, isObsolete) {
     if (isDue()) defer(deliver);
   };
 
-  /* This listener captures, so that it precedes all of the application's. */
-  add(type, (event) => {
+  /** @param {Event} event */
+  const hold = (event) => {
     if (event === copy || (wantedCount > 0 && held.length === 0)) return;
     held.push(/** @type {E} */ (event));
     heldBytes += bytesOf(event);
@@ -74,12 +76,22 @@ export function holdEvents(target, type, peerId, defer, isObsolete) {
         console.warn(`aurora: ${peerId}: no ${type} listener; dropping the oldest ${type}s`);
       hasWarned = true;
     }
-  }, true);
-  add('close', (event) => {
+  };
+  /** @param {Event} event */
+  const delayClose = (event) => {
     if (!isDue()) return;
     event.stopImmediatePropagation();
-    defer(() => repeat(event));
-  });
+    defer(() => target.dispatchEvent(new Event('close')));
+  };
+  add(type, hold, true); /* it captures, so that it precedes all of the application's listeners */
+  add('close', delayClose);
+  /* Polyfills for Node.js call the `on...` handlers from listeners that precede even those. */
+  target.dispatchEvent = (event) => {
+    const intercept = isDue() && { [type]: hold, close: delayClose }[event.type];
+    if (!intercept) return dispatchEvent.call(target, event);
+    intercept(event);
+    return true;
+  };
 
   target.addEventListener = (name, listener, /** @type {any} */ options) => {
     add(name, listener, options);

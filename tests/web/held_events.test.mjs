@@ -2,6 +2,7 @@
 /* held_events.test.mjs - messages and tracks wait for their first listener, in simulated time */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { holdEvents } from '../../clients/web/held_events.js';
 import { systemTimers } from '../../clients/web/timers.js';
 import { World } from './rtc/world.mjs';
 
@@ -263,6 +264,19 @@ testCall('`ondatachannel` hides no channel from the `connection` event', async (
   const { label } = call.remote.owner.page.connect(call.host.id);
   await call.advance();
   assert.deepEqual([call.seen, call.host.page.channels[1]?.label], [[label], label]);
+});
+
+test("a polyfill's handlers get each event once, although its listeners come first", () => {
+  const channel = new EventTarget(), tasks = [], seen = [];
+  for (const type of ['message', 'close'])
+    channel.addEventListener(type, (event) => channel[`on${type}`]?.(event));
+  holdEvents(channel, 'message', 'peer', (run) => tasks.push(run));
+  channel.dispatchEvent(new MessageEvent('message', { data: 'one' }));
+  channel.onmessage = channel.onclose = ({ type, data }) => seen.push(data ?? type);
+  channel.dispatchEvent(new MessageEvent('message', { data: 'two' }));
+  channel.dispatchEvent(new Event('close'));
+  for (const run of tasks) run();
+  assert.deepEqual(seen, ['one', 'two', 'close']);
 });
 
 test('a deferred function runs after all promise callbacks', async () => {

@@ -63,7 +63,7 @@ class Target {
   }
 
   fire(type, fields) {
-    this.dispatchEvent(new MockEvent(type, fields), true);
+    this.#dispatch(new MockEvent(type, fields), this.#listenersOf(type));
   }
 
   /** Lets promise callbacks run after each listener, as browsers do. */
@@ -73,9 +73,12 @@ class Target {
   }
 
   /** Firefox's connection calls its `on...` handlers only for its own events. */
-  dispatchEvent(event, isTrusted = false) {
+  dispatchEvent(event) {
     const listeners = this.#listenersOf(event.type);
-    if (!isTrusted && this.page?.host.isFirefox) listeners.pop();
+    this.#dispatch(event, this.page?.host.isFirefox ? listeners.slice(0, -1) : listeners);
+  }
+
+  #dispatch(event, listeners) {
     for (const listener of listeners) this.#call(listener, event);
   }
 }
