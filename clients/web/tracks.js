@@ -7,7 +7,7 @@ const LARGE_SIGNAL_CHARS = 64000;
 
 /** @typedef {import('./signals.js').Signal} Signal */
 
-/** Descriptions whose failure has been reported, since they are repeated. @type {WeakSet<Signal>} */
+/** Descriptions whose failure has been reported. @type {WeakSet<Signal>} */
 const reported = new WeakSet();
 
 /** Returns true if a message was refused, and not merely delayed by a fault.

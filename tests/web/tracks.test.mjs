@@ -91,6 +91,8 @@ testCall('tracks and restarts work with the application\'s own handlers', async 
 
 testCall('small descriptions stay plain, and need no further message', async (call) => {
   addTracks(call.caller, 2);
+  await call.advance(15000);
+  assert.equal(call.caller.host.page.timers.size, 0, 'the answer ends all waiting');
   await call.advance(60000);
   assert.deepEqual(call.world.sent.map(({ signal }) => typeof signal.description.sdp),
                    Array(4).fill('string'));
