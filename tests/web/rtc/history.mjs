@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* history.mjs - plays a random history of two pages, and judges what their applications see */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { Worker, isMainThread, parentPort } from 'node:worker_threads';
 import { addTrack, checkDelivery, checkTrackChange, removeTrack, runApplication }
   from './application.mjs';
 import { RELAYS, World, errorWith } from './world.mjs';
@@ -160,8 +162,7 @@ async function play(world, kinds) {
   for (const { page } of hosts) assert.equal(page.timers.size, 0, 'a timer is left');
 }
 
-/** Returns null, or the first violation with the trace that led to it. */
-export async function playHistory(seed, kinds) {
+async function violationOf(seed, kinds) {
   const world = new World(seed);
   try {
     await play(world, kinds);
@@ -169,4 +170,20 @@ export async function playHistory(seed, kinds) {
   } catch (error) {
     return { seed, message: error.message, trace: `${world.trace}\n${error.stack}` };
   }
+}
+
+/* Histories run in a worker, because node:test tracks every promise of the main thread, which would
+ * take a quarter of their time. */
+let worker;
+if (!isMainThread)
+  parentPort.on('message', async (given) => parentPort.postMessage(await violationOf(...given)));
+
+/** Returns null, or the first violation with the trace that led to it. Await each call. */
+export async function playHistory(seed, kinds) {
+  worker ??= new Worker(new URL(import.meta.url));
+  worker.ref();
+  worker.postMessage([seed, kinds]);
+  const [violation] = await once(worker, 'message');
+  worker.unref();
+  return violation;
 }
