@@ -4,6 +4,7 @@
 import os
 import pathlib
 import re
+import runpy
 import shutil
 
 import pytest
@@ -88,6 +89,22 @@ def test_system_that_cannot_be_set_up_fails_with_the_reason(tmp_path):
     write(tmp_path / "mmdebstrap", "#!/bin/sh\necho 'E: the mirror is down' >&2; exit 25\n")
     error = run(ROOT / ".ci/fresh", "bookworm", status=2, env=with_programs_of(tmp_path))
     assert "cannot set up Debian bookworm: E: the mirror is down" in error
+
+
+def test_objects_of_the_minimal_system_are_reused_only_with_the_same_options(tmp_path):
+    script = tmp_path / "outer/.ci/fresh"
+    write(script, (ROOT / ".ci/fresh").read_text())
+    inner, outer = tmp_path / "system/srv/aurora/build", tmp_path / "outer/build"
+    for name in ("base/a.o", "base/a.d", "base/b.o", "base/b.d", "generated.o"):
+        write(inner / name, "inner")
+    write(outer / "base/b.o", "outer")
+    write(inner / "flags", "gcc -ffile-prefix-map='/srv/aurora'=. -O2")
+    system = runpy.run_path(str(script))["System"](tmp_path / "system")
+    for option, objects in ("-O0", {"b.o": "outer"}), ("-O2", {"a.o": "inner", "b.o": "outer"}):
+        write(outer / "flags", f"gcc -ffile-prefix-map='{outer.parent}'=. {option}")
+        system.export_objects(1000)
+        assert {path.name: path.read_text() for path in outer.rglob("*.o")} == objects
+    assert (outer / "base/a.o").stat().st_mtime == 1000 and (outer / "base/a.d").exists()
 
 
 # --- tests/changed ---
