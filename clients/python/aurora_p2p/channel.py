@@ -4,9 +4,12 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
+import functools
 import math
+import sys
 import weakref
-from typing import Any, Callable
+from typing import Any, Callable, TypeVar, cast
 
 from .errors import AuroraArgumentError, AuroraLinkError, log
 from .transfer_messages import OnProgress, Transfer, check_on_progress
@@ -14,6 +17,8 @@ from .transfer_receiver import MAX_BYTES, check_max_bytes
 from .transfer_sender import bytes_of, copy_description
 from .transfers import Transfers
 from .unread import MessageQueue, UnreadLimit
+
+Method = TypeVar("Method", bound=Callable[..., Any])
 
 MESSAGE_MAX_BYTES = 64 * 1024  # the largest message that all browsers accept
 AHEAD_MAX_BYTES = 1024 * 1024  # send() blocks while the send buffer holds more than this
@@ -56,6 +61,19 @@ def _backlog_bytes(raw: Any) -> int:
         for chunk in getattr(raw.transport, queue, ())
         if chunk.stream_id == raw.id
     )
+
+
+def _counts_caller_as_reader(method: Method) -> Method:
+    """Before Python 3.12, asyncio.wait_for() runs a coroutine in a short-lived task of its own. So
+    this notes the task that calls the method, which need not be the one that runs it."""
+
+    @functools.wraps(method)
+    def call(self: Channel, *arguments: Any, **options: Any) -> Any:
+        with contextlib.suppress(RuntimeError):  # another thread has no task
+            self._add_reader()
+        return method(self, *arguments, **options)
+
+    return method if sys.version_info >= (3, 12) else cast(Method, call)
 
 
 class Channel:
@@ -111,6 +129,7 @@ class Channel:
             raise self._closed_error() from self.close_reason
         self.raw.send(data)
 
+    @_counts_caller_as_reader
     async def receive(self) -> str | bytes:
         """Returns the next message. Raises AuroraLinkError when the channel is closed and all
         messages have been read."""
@@ -148,6 +167,7 @@ class Channel:
                 raise AuroraLinkError(text, "refused")
             await self._sender.send(view, description, on_progress)
 
+    @_counts_caller_as_reader
     async def receive_bytes(
         self, max_bytes: float = MAX_BYTES, on_progress: OnProgress = None
     ) -> Transfer:
@@ -194,8 +214,11 @@ class Channel:
 
     def _close_if_unread(self) -> None:
         """A reader counts until its task ends, because it may be busy with the last message."""
-        is_read = self._unread.has_listener or not all(task.done() for task in self._readers)
-        if self.is_open and not is_read:
+        if not self.is_open:
+            return
+        if self._unread.has_listener or not all(task.done() for task in self._readers):
+            self._callback_failed()
+        else:
             self._abort(EXCEPTION_REASON)
 
     def _set_reason(self, reason: str) -> None:

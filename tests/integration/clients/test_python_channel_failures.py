@@ -173,6 +173,27 @@ async def test_callback_that_is_busy_keeps_the_channel(cluster, judged, place):
             loaded.set()
 
 
+async def test_busy_task_that_read_with_a_timeout_keeps_the_channel_until_it_ends(cluster, judged):
+    has_read, may_end, tasks = asyncio.Event(), asyncio.Event(), []
+
+    async def work(channel):
+        await asyncio.wait_for(channel.receive(), 60)
+        has_read.set()
+        await may_end.wait()
+
+    async def hand_over(channel):
+        tasks.append(asyncio.ensure_future(work(channel)))
+        await has_read.wait()
+        fail(channel)
+
+    async with worker_and_caller(cluster, hand_over) as (_, caller):
+        channel = await caller.connect("worker")
+        await channel.send("request")
+        assert (await judged.get()).is_open
+        may_end.set()
+        assert await close_code(channel) == "refused"
+
+
 async def test_pending_transfer_keeps_the_channel(cluster, judged):
     tasks = []
 
