@@ -14,7 +14,7 @@ const bytesOf = ({ data }) => data?.length ?? data?.byteLength ?? data?.size ?? 
 
 /**
  * The rule: events wait until a listener is added, and then arrive as from a browser: in order, in
- * a task each, and before `close`. A listener with `once` takes only one of those that wait.
+ * a task each, and before `close`. A listener with `once` takes only one, and the others wait.
  *
  * @template {Event} E
  * @param {EventTarget & Record<string, any>} target @param {string} type
@@ -62,7 +62,11 @@ export function holdEvents(target, type, peerId, defer, isObsolete) {
 
   /** @param {Event} event */
   const hold = (event) => {
-    if (event === copy || (wantedCount > 0 && held.length === 0)) return;
+    if (event === copy) return;
+    if (wantedCount > 0 && held.length === 0) {
+      wantedCount--;
+      return;
+    }
     held.push(/** @type {E} */ (event));
     heldBytes += bytesOf(event);
     /* Until then, the event goes on, for listeners that were added through the prototype. */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* tracks.js - observes the application's changes of tracks, and reports those that fail */
 import { AuroraError } from './error.js';
+import { reported as reportException } from './events.js';
 
 /* Nodes refuse some clients' messages above 64 KiB. This leaves room for the envelope. */
 const LARGE_SIGNAL_CHARS = 64000;
@@ -45,5 +46,8 @@ export function reportTrackError({ connection, peerId }, signal, cause) {
   const message = `cannot change the tracks of the call with ${peerId}: ${cause.message}`;
   const error = new AuroraError(cause.code, message, { peerId, cause });
   console.warn(`aurora: ${message}`);
-  connection.dispatchEvent(Object.assign(new Event('error'), { error }));
+  const event = Object.assign(new Event('error'), { error });
+  connection.dispatchEvent(event);
+  /* Browsers do not call this handler, because their connections have no such event. */
+  (async () => /** @type {any} */ (connection).onerror?.(event))().catch(reportException);
 }

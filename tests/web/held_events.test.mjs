@@ -110,13 +110,13 @@ testCall('a steady stream of messages does not keep the backlog', async (call) =
   assert.equal(backlogCount, 0);
 });
 
-testCall('nothing waits after a listener that came in time', async ({ channel, ...call }) => {
+testCall('messages wait again after a `once` listener', async ({ channel, ...call }) => {
   channel.addEventListener('message', call.record, { once: true });
-  call.arrive('one', 'ignored');
-  assert.deepEqual(call.seen, ['one']);
+  call.arrive('nickname', 'chat');
+  assert.deepEqual(call.seen, ['nickname']);
   channel.onmessage = call.record;
   await call.advance();
-  assert.deepEqual(call.seen, ['one']);
+  assert.deepEqual(call.seen, ['nickname', 'chat']);
 });
 
 testCall('a listener that bypasses the channel\'s method gets messages', async (call) => {

@@ -61,13 +61,16 @@ function testCall(title, play, { isOlder = false, status = 403 } = {}) {
     await advance(2000);
     const [caller, callee] = hosts.map((host) => {
       const [connection] = host.connections, errors = [];
+      const handled = [];
       connection.dispatchEvent = (event) => event.type === 'error' ? errors.push(event.error)
         : MockConnection.prototype.dispatchEvent.call(connection, event);
-      return { host, connection, errors, channel: host.page.channels[0] };
+      connection.onerror = (event) => handled.push(event.error);
+      return { host, connection, errors, handled, channel: host.page.channels[0] };
     });
     await play({ world, caller, callee, advance });
     const errors = [...caller.errors, ...callee.errors];
     assert(errors.every((error) => error instanceof AuroraError));
+    assert.deepEqual([...caller.handled, ...callee.handled], errors);
     assert.equal(warnings.callCount(), errors.length);
     if (caller.channel.closeReason) return;
     caller.channel.send('still open');
