@@ -12,13 +12,16 @@ export const DESCRIPTION_MAX_CHARS = 4 << 20;
  * of four. */
 const CHUNK_CHARS = 1024;
 
+/* Debian 12's TypeScript does not know the compression streams. */
+const streams = /** @type {any} */ (globalThis);
+
 /**
  * @typedef {import('./signals.js').Description} Description
  * @typedef {import('./signals.js').Signal} Signal
  */
 
 /** The field `compression` of our message in the first round. */
-export const supportedCompression = () => globalThis.DecompressionStream && 'deflate';
+export const supportedCompression = () => streams.DecompressionStream && 'deflate';
 
 /** Returns the message to send to a peer that supports compression. Never rejects.
  * @param {Signal} signal @returns {Promise<Signal>} */
@@ -26,7 +29,7 @@ export async function compress(signal) {
   const { type, sdp = '' } = signal.description ?? {};
   if (sdp.length <= PLAIN_MAX_CHARS || sdp.length > DESCRIPTION_MAX_CHARS) return signal;
   try {
-    const stream = new Response(sdp).body?.pipeThrough(new CompressionStream('deflate'));
+    const stream = new Response(sdp).body?.pipeThrough(new streams.CompressionStream('deflate'));
     const bytes = new Uint8Array(await new Response(stream).arrayBuffer());
     const deflated = btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''));
     return { ...signal, description: /** @type {Description} */ ({ type, deflated }) };
@@ -47,8 +50,8 @@ export async function decompress(description) {
       if (chunk) controller.enqueue(Uint8Array.from(chunk, (char) => char.charCodeAt(0)));
       else controller.close();
     },
-  }).pipeThrough(new DecompressionStream('deflate')).pipeThrough(new TextDecoderStream())
-    .getReader();
+  }).pipeThrough(new streams.DecompressionStream('deflate'))
+    .pipeThrough(new TextDecoderStream()).getReader();
   for (;;) {
     const { done, value } = await reader.read();
     if (done) return { type, sdp };

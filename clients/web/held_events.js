@@ -9,8 +9,10 @@
 const HELD_COUNT_MAX = 4096;
 const HELD_BYTES_MAX = 16 << 20;
 
-/** A character of a text counts as one byte. @param {any} event @returns {number} */
-const bytesOf = ({ data }) => data?.length ?? data?.byteLength ?? data?.size ?? 0;
+/** A character of a text counts as one byte.
+ * @param {any} event
+ * @returns {number} */
+const bytesOf = (event) => event.data?.length ?? event.data?.byteLength ?? event.data?.size ?? 0;
 
 /**
  * The rule: events wait until a listener is added, and then arrive as from a browser: in order, in

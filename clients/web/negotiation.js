@@ -216,8 +216,8 @@ export class Negotiation {
     this.#addedStreams.clear();
     const created = await this.connection.createOffer({ iceRestart });
     const sdp = resolveExtensionIds(created.sdp ?? '', this.connection.localDescription?.sdp ?? '');
-    /** @type {Signal} */
-    const offer = this.#offer = { session, description: { type: 'offer', sdp }, round };
+    this.#offer = { session, description: { type: 'offer', sdp }, round };
+    const offer = this.#offer;
     this.#timers.clear('tracks');
     this.#timers.set('answer', ANSWER_MS, () => this.#needsOffer && reportTrackError(
       this, offer, this.#sendError ?? new AuroraError('timeout', 'no answer')));

@@ -23,7 +23,9 @@ const PROGRESS_CHECK_MS = 500;
 
 /** True if the track of a held event has been removed or added again. An application would wait in
  * vain for a removed track's `mute` or `removetrack` event. `currentDirection` would be out of date
- * during a round. @param {RTCPeerConnection} connection @param {RTCTrackEvent} event
+ * during a round.
+ * @param {RTCPeerConnection} connection
+ * @param {RTCTrackEvent} event
  * @param {RTCTrackEvent[]} later */
 function isTrackObsolete({ remoteDescription }, { track, transceiver }, later) {
   const section = remoteDescription?.sdp.split('\nm=')
