@@ -8,6 +8,8 @@
 
 #include <string.h>
 
+#define COMPRESSION ",\"compression\":\"deflate\""
+
 #define EOL "\\r\\n"
 #define HOST_CANDIDATE                                                                        \
     "candidate:4278708207 1 udp 2113937151 b93aa2da-5fad-41d8-a005-0496e967e21f.local 52379 " \
@@ -62,9 +64,9 @@ static void send_as_peerjs(struct page *page, struct signal signal)
 unsigned signal_send(struct page *page, struct signal signal)
 {
     static const char *const fields[] = {
-        [SIGNAL_OFFER] =
-            ("\"description\":" OFFER(CANDIDATE_LINES) ",\"round\":1,\"relays\":\"none\""),
-        [SIGNAL_ANSWER] = ("\"description\":" ANSWER(CANDIDATE_LINES) ",\"round\":1"),
+        [SIGNAL_OFFER] = ("\"description\":" OFFER(
+            CANDIDATE_LINES) ",\"round\":1,\"relays\":\"none\"" COMPRESSION),
+        [SIGNAL_ANSWER] = ("\"description\":" ANSWER(CANDIDATE_LINES) ",\"round\":1" COMPRESSION),
         [SIGNAL_AUDIT] = AUDIT,
         [SIGNAL_CANCEL] = "\"end\":\"closed\"",
         [SIGNAL_END] = "\"end\":\"unknown session\"",
