@@ -5,7 +5,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import functools
 import math
 import sys
 import weakref
@@ -63,17 +62,22 @@ def _backlog_bytes(raw: Any) -> int:
     )
 
 
-def _counts_caller_as_reader(method: Method) -> Method:
+class _ReadingMethod:
     """Before Python 3.12, asyncio.wait_for() runs a coroutine in a short-lived task of its own. So
-    this notes the task that calls the method, which need not be the one that runs it."""
+    this notes the task that looks the method up. A wrapper would not be a coroutine function."""
 
-    @functools.wraps(method)
-    def call(self: Channel, *arguments: Any, **options: Any) -> Any:
-        with contextlib.suppress(RuntimeError):  # another thread has no task
-            self._add_reader()
-        return method(self, *arguments, **options)
+    def __init__(self, function: Any) -> None:
+        self.__func__ = function
 
-    return method if sys.version_info >= (3, 12) else cast(Method, call)
+    def __get__(self, channel: Channel | None, owner: type | None = None) -> Any:
+        if channel is not None:
+            with contextlib.suppress(RuntimeError):  # another thread has no task
+                channel._add_reader()
+        return self.__func__.__get__(channel, owner)
+
+
+def _counts_caller_as_reader(method: Method) -> Method:
+    return method if sys.version_info >= (3, 12) else cast(Method, _ReadingMethod(method))
 
 
 class Channel:
