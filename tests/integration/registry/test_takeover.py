@@ -204,6 +204,10 @@ def test_node_that_loses_its_route_leaves_the_check_to_the_next(keyed, serve):
     register(home, refusing, "refused", check=PATIENT_CHECK)
     register(home, lost, "lost", ttl_seconds=10)
     wait_for(home, ["db", "web", "refused", "lost"], home=home.name, health="healthy")
+    # "db" may have been registered after "web", at the same address. An ID that arrives within a
+    # timeout of another's failure counts as its successor, and that check then stays where it is.
+    passed = server.requests["/web"]
+    wait_until(lambda: server.requests["/web"] >= passed + 2, 30, "web has passed again")
     run("nft", "add chain ip faults output { type filter hook output priority 0; }")
     rule = "add rule ip faults output"
     run("nft", f"{rule} ip daddr {lost.host} drop")
