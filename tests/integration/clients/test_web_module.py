@@ -195,3 +195,7 @@ def test_absent_nodes_and_members(name):
 
 def test_events_wait_for_their_first_listener():
     node_tests("held_events")
+
+
+def test_relays_for_other_libraries_in_simulated_time():
+    node_tests("ice")
