@@ -24,7 +24,7 @@ tags:
   - {name: v1, description: These routes reject unknown query parameters with 400.}
   - {name: urls, description:
       "The reverse proxy. These routes accept any method, headers and body, although only GET is listed."}
-  - {name: signalling, description: "Signalling for PeerJS, y-webrtc and WebTorrent clients"}
+  - {name: signalling, description: "Signalling for PeerJS, y-webrtc, Trystero and WebTorrent clients"}
   - {name: consul, description: "A read-only part of Consul's API. These routes ignore unknown query parameters."}
   - {name: operation}
 
@@ -729,8 +729,9 @@ paths:
       operationId: openPeerjs
       tags: [signalling]
       summary: Open a PeerJS signalling connection
+      description: Any unused path that ends with /peerjs also works, if its query starts with `key=`.
       parameters:
-        - {name: key, in: query, required: true, schema: {type: string, enum: [peerjs]}}
+        - {name: key, in: query, required: true, schema: {type: string}}
         - {name: id, in: query, required: true, schema: {type: string}}
         - {name: token, in: query, required: true, schema: {type: string}}
       responses: &signalling
@@ -738,12 +739,14 @@ paths:
         "403": {$ref: "#/components/responses/Forbidden"}
         "404": {description: The node runs with --signalling off}
         "426": {description: The request was not a WebSocket version 13 upgrade}
+        "429": {description: The client has reached a rate limit or a visitor's quota}
         "503": {$ref: "#/components/responses/NotNow"}
   /peerjs/id:
     get:
       operationId: createPeerjsId
       tags: [signalling]
       summary: Generate an ID for a PeerJS client
+      description: Any unused path that ends with /id also works, if its query starts with `ts=`.
       responses: {"200": {description: A UUID, content: {text/plain: {schema: {type: string}}}}}
   /peerjs/peers:
     get:
@@ -763,6 +766,12 @@ paths:
       operationId: openTracker
       tags: [signalling]
       summary: Open a WebTorrent tracker connection
+      responses: *signalling
+  /trystero:
+    get:
+      operationId: openTrystero
+      tags: [signalling]
+      summary: Open a Trystero ws-relay connection
       responses: *signalling
   /v1/members:
     get:

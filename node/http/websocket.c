@@ -104,9 +104,11 @@ static size_t message_most_bytes(const struct websocket *websocket)
 
 const char *websocket_refusal(const struct websocket *websocket)
 {
-    return websocket->message_bytes > websocket->functions->message_max_bytes
-               ? HTTP_MESSAGE_TOO_LARGE
-               : HTTP_MESSAGES_BUSY;
+    size_t max_bytes = websocket->functions->message_max_bytes;
+
+    if (websocket->message_bytes <= max_bytes)
+        return HTTP_MESSAGES_BUSY;
+    return max_bytes == HTTP_BODY_MAX_BYTES ? "the message exceeds 64 KiB" : HTTP_MESSAGE_TOO_LARGE;
 }
 
 /* --- Control frames --- */
@@ -119,9 +121,7 @@ static void websocket_set_unresponsive(struct websocket *websocket, bool is_unre
     http_stream_client(&websocket->stream)->unresponsive_count += is_unresponsive ? 1 : SIZE_MAX;
 }
 
-/* Records that the client is alive. Called when it has answered a ping or sent more of a large
- * message. */
-static void websocket_lives(struct websocket *websocket)
+void websocket_lives(struct websocket *websocket)
 {
     if (websocket->pong_by_ms == 0)
         return;

@@ -124,6 +124,8 @@ void websocket_wake_at(struct websocket *, uint64_t ms);
 /* Pings the client now, unless an earlier ping is still unanswered. Closes the connection if no
  * pong arrives within `ms`. */
 void websocket_check(struct websocket *, uint64_t ms);
+/* Records that the client is alive, as if it had answered the current ping. */
+void websocket_lives(struct websocket *);
 /* Pings all of the client's WebSockets soon, so that its `unresponsive_count` gets up to date. */
 void websocket_probe_all(struct http_client *, uint64_t now_ms);
 /* Returns true if the client has failed to answer a ping in time. */

@@ -37,7 +37,8 @@ def merge(found: Dict[str, str], value: Any) -> None:
 
 
 def type_of(message: Message) -> str:
-    return str(message.get("type") or message.get("action"))
+    untyped = "message" if "topic" in message else None  # Trystero's messages have no type
+    return str(message.get("type") or message.get("action") or untyped)
 
 
 class Socket:

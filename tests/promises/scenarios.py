@@ -28,7 +28,7 @@ SCENARIOS = {
     other.discovery: 1, other.health: 1, other.history: 1, other.administration: 2,
     other.deleted_messages: 1, other.invitations: 1, other.peerjs: 1, other.y_webrtc: 1,
     other.tracker: 1, other.consul_catalogue: 1, other.strict_catalogue: 0, other.base_urls: 0,
-    other.containers: 1, public.visitors: 0, public.calls: 0, public.crowd: 0,
+    other.trystero: 1, other.containers: 1, public.visitors: 0, public.calls: 0, public.crowd: 0,
 }  # fmt: skip
 AT_ONCE = 5
 OPTIONS = ["--probe-interval", "0.2", "--suspicion-min", "1"]

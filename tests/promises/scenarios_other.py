@@ -239,6 +239,14 @@ async def y_webrtc(record: Recorder, cluster: Cluster) -> None:
     await two.request("ping", "pong")
 
 
+async def trystero(record: Recorder, cluster: Cluster) -> None:
+    client = await record.connect(cluster.nodes[0], "/trystero")
+    await client.send("subscribe", topic="room")
+    await client.send("publish", topic="room", payload="hello")
+    await client.receive("message", topic="room")
+    await client.send("unsubscribe", topic="room")
+
+
 async def tracker(record: Recorder, cluster: Cluster) -> None:
     one, two = [await record.connect(cluster.nodes[0], "/tracker") for _ in range(2)]
     about = {"action": "announce", "info_hash": TORRENT}

@@ -254,6 +254,7 @@ const struct command command_token = {
         "                     send:ARCHETYPE          only to peers with this archetype\n"
         "                     send:ARCHETYPE/ID       and a matching id; send:*/kai is only kai\n"
         "                     rooms                   join rooms, and publish only to those\n"
+        "                     signalling              PeerJS, y-webrtc, Trystero, WebTorrent\n"
         "                     admin                   everything, including managing tokens\n"
         "                     public                  restricts the other permissions, so that a\n"
         "                                             web page can publish the token\n"

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "addons/signalling/node/signal_client.h"
+#include "addons/signalling/node/signal_access.h"
 #include "base/mem.h"
 #include "node/registry/api/api_command.h"
 #include "node/registry/peers/delayed_removal.h"
@@ -78,6 +78,10 @@ void kept_peer_register(struct kept_peer *kept, enum signal_request_kind kind)
     signal_mark(kept->identity.archetype, mark);
     if (kept->is_marked)
         registration.peer.archetypes[registration.peer.archetype_count++] = span_of_text(mark);
+    if (client->is_visitor) {
+        registration.client = registration.permit.visitor = client->conn.caller.holder;
+        registration.permit.visitor_leases_max = client->conn.api->options.visitor_limit;
+    }
     kept->is_requested = true;
     api_token_give(exchange, span_of_text(kept->token), &registration);
     pending_of(exchange)->has_shown_token = true;
@@ -87,8 +91,8 @@ void kept_peer_register(struct kept_peer *kept, enum signal_request_kind kind)
 void kept_peer_show(struct kept_peer *kept, bool is_marked)
 {
     struct signal_client *client = kept->client;
-    bool is_new = !kept->is_requested && (TAILQ_FIRST(&client->kept_peers) == kept ||
-                                          node_lacks_groups(client->conn.api, 0));
+    bool is_listed = TAILQ_FIRST(&client->kept_peers) == kept && !client->is_visitor;
+    bool is_new = !kept->is_requested && (is_listed || node_lacks_groups(client->conn.api, 0));
 
     kept->is_in_room = true;
     if (is_new || (kept->is_requested && kept->is_marked != is_marked)) {
@@ -112,6 +116,8 @@ struct kept_peer *kept_peer_new(struct signal_client *client,
         token_new(kept->token);
     TAILQ_INSERT_TAIL(&client->kept_peers, kept, next);
     client->kept_count++;
+    if (client->protocol->has_rooms)
+        signal_access_subscribe(client);
     table_add(&signal_clients_of(api)->by_id,
               view_hash(&api->view, span_of_text(identity->peer_id)), kept);
     table_add(&signal_clients_of(api)->by_room,
@@ -155,6 +161,8 @@ static void kept_peer_free(struct kept_peer *kept)
                  view_hash(&api->view, span_of_text(kept->identity.archetype)), kept);
     TAILQ_REMOVE(&client->kept_peers, kept, next);
     client->kept_count--;
+    if (client->protocol->has_rooms)
+        signal_access_unsubscribe(client);
     if (client->by_topic.count > 0)
         table_remove(&client->by_topic, kept->topic_hash, kept);
     if (client->kept_count == 0)

@@ -65,3 +65,7 @@ static_assert((HTTP_MESSAGE_MAX_BYTES + SEAL_OVERHEAD) / 3 * 4 + 1024 * 50 <= ST
  * SIGNAL_LONG_DELAY_MS. Each comes from another client that has just joined, so no more clients
  * than this can join a room during the delay. */
 #define SIGNAL_DELAYED_MAX 1024
+/* This many copies of a visitor's message to a topic count as one message. y-webrtc sends every
+ * message to the whole room, and its clients connect to about 30 others, so a class of that size
+ * pays only for the size of its messages. One address can cause about 32 Mbit/s of copies. */
+#define SIGNAL_ROOM_COPIES 32

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* routes.h - handlers for PeerJS, y-webrtc and WebTorrent clients */
+/* routes.h - handlers for PeerJS, y-webrtc, Trystero and WebTorrent clients */
 #pragma once
 
 struct api;
@@ -10,5 +10,6 @@ void api_peerjs_id(struct api *, const struct api_call *);
 void api_peerjs_peers(struct api *, const struct api_call *);
 
 void api_y_webrtc(struct api *, const struct api_call *);
+void api_trystero(struct api *, const struct api_call *);
 
 void api_tracker(struct api *, const struct api_call *);

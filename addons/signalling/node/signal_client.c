@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "addons/signalling/node/signal_access.h"
 #include "addons/signalling/node/signal_task.h"
 #include "base/mem.h"
 
@@ -20,12 +21,16 @@ static struct signal_client *signal_client_of(struct websocket *websocket)
 static void signal_client_listen(struct signal_client *client)
 {
     client->conn.websocket.stream.is_busy = client->awaited_count > 0 || client->has_more ||
-                                            !LIST_EMPTY(&client->tasks) ||
+                                            client->is_throttled || !LIST_EMPTY(&client->tasks) ||
                                             client->conn.outbox.bytes > OUTBOX_MAX_BYTES;
 }
 
 static void signal_client_resume(struct signal_client *client)
 {
+    if (client->is_throttled) {
+        signal_client_listen(client);
+        return;
+    }
     if (client->end != NULL)
         client->has_more = false;
     else if (client->has_more || !client->was_refused)
@@ -64,6 +69,7 @@ static void signal_client_hear(struct websocket *websocket, struct span text)
      * later. */
     if (caller_wait_s(client->conn.api, &client->conn.caller, RATE_MESSAGES) > 0)
         http_conn_pause(websocket->stream.conn);
+    signal_access_charge(client, text.len);
     if (!signal_is_object(client, text))
         text = span_of_text("{}"); /* treat invalid messages like an empty object */
     signal_client_begin_step(client, client->protocol->hear, text);
@@ -75,6 +81,8 @@ static void signal_client_refuse(struct websocket *websocket, struct span text)
 
     if (client->end == NULL && json_scan_is_valid(text, NULL))
         client->protocol->unheard(client, text);
+    signal_access_charge(client, websocket->message_bytes);
+    signal_client_listen(client);
 }
 
 /* --- Replies to requests --- */
@@ -106,6 +114,7 @@ static struct span signal_client_speak(struct websocket *websocket)
 
     while ((answered = client_request_replied(&client->conn)) != NULL)
         signal_client_take_reply(client, answered);
+    signal_access_retry(client);
     if (client->heard.data != NULL && client->awaited_count == 0)
         signal_client_resume(client);
     kept_peers_renew(client, websocket->ping_every_ms);
@@ -167,34 +176,29 @@ void signal_clients_on_event(struct api *api, const struct gossip_event *event)
 
 /* --- The connection --- */
 
-static const struct websocket_functions functions = {
-    .hear = signal_client_hear,
-    .read = signal_read,
-    .read_begin = signal_read_begin,
-    .read_free = signal_read_free,
-    .refuse = signal_client_refuse,
-    .refuses_too_large = true,
-    .speak = signal_client_speak,
-    .on_pong = signal_client_on_pong,
-    .free = signal_client_on_gone,
-    .message_max_bytes = HTTP_MESSAGE_MAX_BYTES,
-};
+#define FUNCTIONS(max_bytes)                                                                      \
+    {                                                                                             \
+        .hear = signal_client_hear, .read = signal_read, .read_begin = signal_read_begin,         \
+        .read_free = signal_read_free, .refuse = signal_client_refuse, .refuses_too_large = true, \
+        .speak = signal_client_speak, .on_pong = signal_client_on_pong,                           \
+        .free = signal_client_on_gone, .message_max_bytes = (max_bytes),                          \
+    }
+static const struct websocket_functions functions = FUNCTIONS(HTTP_MESSAGE_MAX_BYTES);
+static const struct websocket_functions visitor_functions = FUNCTIONS(HTTP_BODY_MAX_BYTES);
 
 void signal_client_open(struct api *api, const struct api_call *call,
                         const struct signal_protocol *protocol)
 {
-    struct gossip_registration any = {
-        .peer = {.archetypes = {span_of_text(protocol->name)}, .archetype_count = 1}};
-
-    if (!client_conn_may_open(api, call) || !api_is_ready(api, call->exchange) ||
-        !caller_may_register(api, call->exchange, &call->caller, &any))
+    if (!signal_access_admit(api, call, protocol))
         return;
     struct signal_client *client = mem_alloc(sizeof *client);
     client->protocol = protocol;
+    client->is_visitor = caller_is_public(&call->caller);
     TAILQ_INIT(&client->kept_peers);
     TAILQ_INIT(&client->late);
     TAILQ_INIT(&client->returns);
-    client_conn_open(&client->conn, &functions, api, call);
+    client_conn_open(&client->conn, client->is_visitor ? &visitor_functions : &functions, api,
+                     call);
     websocket_ping_every(&client->conn.websocket, SIGNAL_TTL_S * 1000 / 3);
     if (protocol->open == NULL)
         return;

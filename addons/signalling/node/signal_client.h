@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* signal_client.h - signalling for PeerJS, y-webrtc and WebTorrent clients
+/* signal_client.h - signalling for PeerJS, y-webrtc, Trystero and WebTorrent clients
  *
- *     signal_peerjs.c  signal_yjs.c  signal_tracker.c  one protocol each: its messages
+ *     signal_peerjs.c  signal_yjs.c  signal_tracker.c  the protocols' messages
  *     signal_client.c                                  the WebSocket connection
+ *     signal_access.c                                  permissions, and the limits of visitors
  *     kept_peer.c                                      peers that the node registers for clients
  *     signal_letters.c                                 messages from one client to another
  *     signal_room.c                                    messages to a whole room
@@ -97,12 +98,14 @@ struct signal_protocol {
     /* Returns true if this JSON message from another client may be delivered. Called on any thread.
      * NULL if all messages may be delivered. */
     bool (*is_fine)(struct span from, struct span text);
-    bool may_return; /* if the connection breaks, keep the peer for SIGNAL_RETURN_MS */
+    bool has_rooms;        /* each kept_peer is a subscription to a topic or torrent */
+    bool delays_greetings; /* a client's first message to a room may be delayed (signal_room.c) */
+    bool may_return;       /* if the connection breaks, keep the peer for SIGNAL_RETURN_MS */
     /* A client may be connected to several nodes at once, and each of them keeps its peer
      * registered. */
     bool is_at_many_nodes;
 };
-extern const struct signal_protocol signal_peerjs, signal_yjs, signal_tracker;
+extern const struct signal_protocol signal_peerjs, signal_yjs, signal_trystero, signal_tracker;
 
 struct signal_count {
     uint64_t members, marked;
@@ -113,6 +116,7 @@ struct signal_client {
     const struct signal_protocol *protocol;
     /* The client's name, in a form that depends on the protocol. Owned; may be NULL. */
     char *name;
+    bool is_visitor; /* unlike the connection's claims, this outlasts a revoked token */
 
     TAILQ_HEAD(, kept_peer) kept_peers;
     size_t kept_count;
@@ -127,6 +131,9 @@ struct signal_client {
     void (*step)(struct signal_client *, struct span);
     struct span heard; /* the message that is being handled; its data is NULL if there is none */
     bool has_more;     /* `step` needs another call to finish the message */
+    /* A visitor's message of `unpaid_bytes` waits for its address's allowance (signal_access.h). */
+    bool is_throttled;
+    size_t unpaid_bytes;
     /* Used while has_more is set: the remaining rooms that the message names. */
     struct json_members topics;
     bool is_subscribing;
@@ -250,9 +257,9 @@ struct http_exchange *kept_peer_request(struct signal_client *, struct kept_peer
 struct signal_request *signal_request_with(struct signal_client *, struct kept_peer *,
                                            enum signal_request_kind, struct span text);
 void kept_peer_register(struct kept_peer *, enum signal_request_kind);
-/* Registers the peer if it is the client's first one, so that each client is in the registry.
- * Registers further ones only if the cluster has nodes without group support. If `is_marked`, adds
- * the archetype for seeders (signal_mark). */
+/* Registers the peer if it is the client's first one, so that each client other than a visitor is
+ * in the registry. Registers further ones only if the cluster has nodes without group support. If
+ * `is_marked`, adds the archetype for seeders (signal_mark). */
 void kept_peer_show(struct kept_peer *, bool is_marked);
 /* Handles the result of signal_ping_holder. If `is_there` is false, the client that holds the name
  * did not answer, so the name will probably become free soon. */

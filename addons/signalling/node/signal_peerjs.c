@@ -4,14 +4,12 @@
 #include <string.h>
 
 #include "addons/signalling/node/routes.h"
-#include "addons/signalling/node/signal_client.h"
+#include "addons/signalling/node/signal_access.h"
 #include "base/base64.h"
 #include "base/mem.h"
 #include "crypto/hash.h"
 #include "crypto/key.h"
 #include "node/http/http_query.h"
-
-#define KEY "peerjs" /* the default API key of PeerJS clients */
 
 /* --- Connecting --- */
 
@@ -19,23 +17,30 @@ struct opening {
     struct span key, id, token; /* data is NULL if absent */
 };
 
+/* Returns false if the ID has an invalid "%" escape. PeerJS does not encode what the application
+ * passes, so a key or token with such an escape is taken literally. */
 static bool opening_read(struct span query, char *room, struct opening *opening)
 {
-    struct http_query reader;
-    struct http_parameter parameter;
-    enum http_query_next next;
-
     *opening = (struct opening){{NULL, 0}, {NULL, 0}, {NULL, 0}};
-    http_query_begin(&reader, query, room);
-    while ((next = http_query_next(&reader, &parameter)) == QUERY_PARAMETER) {
-        if (span_equal(parameter.name, span_of_text("key")))
-            opening->key = parameter.value;
-        else if (span_equal(parameter.name, span_of_text("id")))
-            opening->id = parameter.value;
-        else if (span_equal(parameter.name, span_of_text("token")))
-            opening->token = parameter.value;
+    while (query.len > 0) {
+        struct span value = take_until(&query, '&'), name = take_until(&value, '=');
+        size_t len;
+        bool is_decoded = percent_decode(value, true, room, &len);
+
+        if (is_decoded) {
+            value = span_of(room, len);
+            room += len;
+        }
+        if (span_equal(name, span_of_text("key")))
+            opening->key = value;
+        else if (span_equal(name, span_of_text("token")))
+            opening->token = value;
+        else if (span_equal(name, span_of_text("id")) && is_decoded)
+            opening->id = value;
+        else if (span_equal(name, span_of_text("id")))
+            return false;
     }
-    return next == QUERY_END;
+    return true;
 }
 
 static void peerjs_say(struct signal_client *client, const char *type, const char *text)
@@ -74,12 +79,13 @@ static void peerjs_keep_name(struct signal_client *client, struct span id)
     memcpy(client->name, scratch->data, scratch->len);
 }
 
-/* Returns the lease token for a PeerJS token: the token itself, or its hash if it is too long. */
+/* Returns the lease token for a PeerJS token: the token itself, or its hash if it is too long or
+ * contains a NUL. */
 static struct span peerjs_token(struct span token, char room[BASE64_SIZE(sizeof(struct hash))])
 {
     struct hash hash;
 
-    if (token.len <= TOKEN_MAX_BYTES)
+    if (token.len <= TOKEN_MAX_BYTES && memchr(token.data, '\0', token.len) == NULL)
         return token;
     hash_of("peerjs-token", token.data, token.len, &hash);
     return span_of(room, base64_encode(BASE64_URL, hash.bytes, sizeof hash.bytes, room,
@@ -93,8 +99,6 @@ static void peerjs_enter(struct signal_client *client, const struct opening *ope
 
     if (opening->id.len == 0 || opening->token.len == 0 || opening->key.len == 0) {
         peerjs_refuse(client, "ERROR", "No id, token, or key supplied to websocket server");
-    } else if (!span_equal(opening->key, span_of_text(KEY))) {
-        peerjs_refuse(client, "ERROR", "Invalid key provided");
     } else if (opening->id.len > SIGNAL_NAME_MAX_BYTES / 6) {
         peerjs_refuse(client, "ERROR", "The id is too long");
     } else {
@@ -251,6 +255,8 @@ void api_peerjs_id(struct api *api, const struct api_call *call)
     uint8_t random[16];
     char text[40];
 
+    if (!signal_access_check_visitor(api, call))
+        return;
     key_random(random, sizeof random);
     random[6] = (uint8_t)((random[6] & 0x0f) | 0x40);
     random[8] = (uint8_t)((random[8] & 0x3f) | 0x80);

@@ -411,7 +411,8 @@ void signal_send_room(struct signal_client *client, const struct signal_identity
     uint64_t now_ms = client->conn.api->http.now_ms;
 
     sending->is_for_all = true;
-    if (kept != NULL && kept->greeted_ms == 0 && now_ms <= kept->joined_ms + SIGNAL_ENTRY_MS) {
+    if (client->protocol->delays_greetings && kept != NULL && kept->greeted_ms == 0 &&
+        now_ms <= kept->joined_ms + SIGNAL_ENTRY_MS) {
         kept->greeted_ms = now_ms;
         put_greeting(&sending->json, kept);
     }

@@ -5,7 +5,7 @@
  * U+00FF. The node passes these strings on unchanged. */
 
 #include "addons/signalling/node/routes.h"
-#include "addons/signalling/node/signal_client.h"
+#include "addons/signalling/node/signal_access.h"
 
 #define NAME_CHARACTERS 20
 #define INTERVAL_S      120 /* how often clients should announce themselves */
@@ -124,6 +124,11 @@ static void tracker_enter(struct signal_client *client, const struct signal_iden
     struct kept_peer *kept = kept_peer_at(client, identity);
 
     if (!json_says(signal_value(client, message, "event"), "stopped")) {
+        if (kept == NULL && !signal_access_may_subscribe(client)) {
+            tracker_fail(client, message,
+                         "this address has too many torrents; see --visitor-limit");
+            return;
+        }
         if (!signal_join_swarm(client, identity, is_complete(client, message), message)) {
             tracker_fail(client, message, "this connection has too many torrents");
             return;
@@ -255,6 +260,7 @@ const struct signal_protocol signal_tracker = {
     .hear = tracker_hear,
     .unheard = tracker_unheard,
     .refused = tracker_refused,
+    .has_rooms = true,
     .is_at_many_nodes = true,
 };
 

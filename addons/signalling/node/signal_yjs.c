@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-/* signal_yjs.c - the y-webrtc protocol: clients join rooms, and send messages to everybody in a
- * room */
+/* signal_yjs.c - the protocols of y-webrtc and of Trystero's ws-relay: clients join rooms, and send
+ * messages to everybody in a room */
 #include <stdio.h>
 #include <string.h>
 
 #include "addons/signalling/node/routes.h"
-#include "addons/signalling/node/signal_client.h"
+#include "addons/signalling/node/signal_access.h"
 #include "base/mem.h"
 
 /* How many topics (rooms) to look up before other clients get a turn. Joining or leaving one takes
@@ -55,6 +55,11 @@ static size_t yjs_topic(struct signal_client *client, struct span topic)
     }
     if (!client->is_subscribing || client->kept_count >= KEPT_PEERS_MAX)
         return 1;
+    if (!signal_access_may_subscribe(client)) {
+        /* The protocols have no error message, but their clients reconnect after a close. */
+        signal_client_close(client, "this address has too many topics; see --visitor-limit");
+        return 1;
+    }
     signal_identity_derive(&identity, client->protocol->name, name, span_of_text(client->name));
     kept = kept_peer_new(client, &identity, span_of("", 0));
     kept->topic_hash = hash;
@@ -105,6 +110,7 @@ static void yjs_publish(struct signal_client *client, struct span message)
         signal_room_count(client, &identity);
         return;
     }
+    signal_access_charge_room(client, message.len, client->counts[0].members);
     buffer_init(&text, SIZE_MAX);
     copy_open(&text, message);
     snprintf(count, sizeof count, ",\"clients\":%llu}",
@@ -147,9 +153,63 @@ const struct signal_protocol signal_yjs = {
     .open = yjs_begin,
     .hear = yjs_hear,
     .unheard = yjs_unheard,
+    .has_rooms = true,
+    .delays_greetings = true,
 };
 
 void api_y_webrtc(struct api *api, const struct api_call *call)
 {
     signal_client_open(api, call, &signal_yjs);
+}
+
+/* --- Trystero --- */
+
+static void trystero_publish(struct signal_client *client, struct span message)
+{
+    struct span topic = signal_value(client, message, "topic");
+    struct span payload = signal_value(client, message, "payload");
+    struct signal_identity identity;
+    struct json_writer json;
+    struct buffer text;
+
+    if (payload.len == 0 || !yjs_identity(client, topic, &identity))
+        return;
+    if (client->is_visitor) {
+        if (client->counts == NULL) {
+            signal_room_count(client, &identity);
+            return;
+        }
+        signal_access_charge_room(client, message.len, client->counts[0].members);
+    }
+    buffer_init(&text, SIZE_MAX);
+    writer_begin(&json, &text);
+    writer_object_open(&json);
+    writer_put_raw(&json, "topic", topic);
+    writer_put_raw(&json, "payload", payload);
+    writer_object_close(&json);
+    signal_send_room(client, &identity, &text);
+}
+
+static void trystero_hear(struct signal_client *client, struct span message)
+{
+    struct span type = signal_value(client, message, "type");
+
+    client->is_subscribing = json_says(type, "subscribe");
+    if (client->is_subscribing || json_says(type, "unsubscribe"))
+        (void)yjs_topic(client, signal_value(client, message, "topic"));
+    else if (json_says(type, "publish"))
+        trystero_publish(client, message);
+}
+
+const struct signal_protocol signal_trystero = {
+    .name = "trystero",
+    .open = yjs_begin,
+    .hear = trystero_hear,
+    .unheard = yjs_unheard,
+    .has_rooms = true,
+};
+
+void api_trystero(struct api *api, const struct api_call *call)
+{
+    signal_client_open(api, call, &signal_trystero);
 }

@@ -4,12 +4,16 @@
 #include "addons/signalling/node/routes.h"
 #include "addons/signalling/node/signal_client.h"
 
+/* PeerJS requests PATH/peerjs?key=..., PATH/KEY/id?ts=... and PATH/KEY/peers?ts=..., where the
+ * application chooses PATH and KEY. */
 static const struct route routes[] = {
-    ROUTE(CAN_GET | ON_FIRST, "/peerjs", api_peerjs, .listed_before = "/v1/members"),
-    ROUTE(CAN_GET, "/peerjs/id", api_peerjs_id),
-    ROUTE(CAN_GET | NEEDS_READ, "/peerjs/peers", api_peerjs_peers),
-    ROUTE(CAN_GET | ON_FIRST, "/y-webrtc", api_y_webrtc),
-    ROUTE(CAN_GET | ON_FIRST, "/tracker", api_tracker),
+    ROUTE(CAN_GET | ON_FIRST | FOR_VISITORS, "/peerjs", api_peerjs, .listed_before = "/v1/members",
+          .any_prefix = {"/peerjs", "key="}),
+    ROUTE(CAN_GET | FOR_VISITORS, "/peerjs/id", api_peerjs_id, .any_prefix = {"/id", "ts="}),
+    ROUTE(CAN_GET | NEEDS_READ, "/peerjs/peers", api_peerjs_peers, .any_prefix = {"/peers", "ts="}),
+    ROUTE(CAN_GET | ON_FIRST | FOR_VISITORS, "/y-webrtc", api_y_webrtc),
+    ROUTE(CAN_GET | ON_FIRST | FOR_VISITORS, "/tracker", api_tracker),
+    ROUTE(CAN_GET | ON_FIRST | FOR_VISITORS, "/trystero", api_trystero),
     {0},
 };
 

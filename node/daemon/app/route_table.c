@@ -67,6 +67,21 @@ bool router_forwards(struct span path)
     return false;
 }
 
+const struct route *router_find_by_suffix(struct span path, struct span query)
+{
+    for (const struct route *route = routes; route < routes + route_count; route++) {
+        if (route->any_prefix.path_end == NULL)
+            continue;
+        struct span end = span_of_text(route->any_prefix.path_end);
+        struct span start = span_of_text(route->any_prefix.query_start);
+        if (path.len >= end.len && query.len >= start.len &&
+            memcmp(path.data + path.len - end.len, end.data, end.len) == 0 &&
+            memcmp(query.data, start.data, start.len) == 0)
+            return route;
+    }
+    return NULL;
+}
+
 static const char *method_name(unsigned method)
 {
     return method == CAN_GET    ? "GET "

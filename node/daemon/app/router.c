@@ -553,6 +553,11 @@ static void route_request(struct api *api, struct http_request *request,
     struct span path = path_strip_prefix(&api->options, request->path), id;
     unsigned method = method_bit(request->method), others;
     const struct route *route = route_find(path, method, &id, &others);
+
+    if (route == NULL && method == CAN_GET) {
+        route = router_find_by_suffix(path, request->query);
+        id = span_of("", 0);
+    }
     const struct page_file *page = request_page(api, request, path, route);
     const char *refusal = origin_refusal(request, api->options.cors_origin, &api->options.names);
 

@@ -76,6 +76,8 @@ const struct route *router_routes(size_t *count);
 /* Returns true if the path, without any --http-prefix, begins like a route with PASSES_ON or
  * `foreign_token`. */
 bool router_forwards(struct span path);
+/* Returns the route whose `any_prefix` matches, or NULL. */
+const struct route *router_find_by_suffix(struct span path, struct span query);
 /* Returns true if the request may have a body of up to HTTP_MESSAGE_MAX_BYTES (TAKES_MESSAGES). */
 bool api_takes_messages(const struct api *, const struct http_request *);
 /* Returns the functions that parse a large body for this route on another thread, or NULL. */

@@ -529,7 +529,8 @@ const struct option options[] = {
     {NULL, "search", "on|off",
      "Serve search by capability at /search, the catalogue and agent cards.", ADDON},
     {NULL, "signalling", "on|off",
-     "Serve WebRTC signalling for PeerJS, y-webrtc and WebTorrent at /peerjs, /y-webrtc and "
+     "Serve WebRTC signalling for PeerJS, y-webrtc, Trystero and WebTorrent at /peerjs, "
+     "/y-webrtc, /trystero and "
      "/tracker.",
      ADDON},
     {NULL, "consul", "on|off",

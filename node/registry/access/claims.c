@@ -177,7 +177,8 @@ const char *claims_wrong_right(const char *scope, size_t *len)
         if (!permit_word_is(word, *len, "read") && !permit_word_is(word, *len, "register") &&
             !permit_word_is(word, *len, "send") && !permit_word_is(word, *len, "admin") &&
             !permit_word_is(word, *len, "public") && !permit_word_is(word, *len, "rooms") &&
-            !word_is_pattern(word, *len) && !permit_word_has_pattern(word, *len, send_of))
+            !permit_word_is(word, *len, "signalling") && !word_is_pattern(word, *len) &&
+            !permit_word_has_pattern(word, *len, send_of))
             return word;
     return NULL;
 }

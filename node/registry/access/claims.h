@@ -103,7 +103,7 @@ const char *claims_wrong_right(const char *scope, size_t *len);
  * `register:agent*`, come last. Returns the number of rights written. */
 size_t claims_rights(const char *scope, size_t most, char out[CLAIMS_RIGHTS_SIZE]);
 /* Returns true if the token has this right: "read", "register" (for at least some peers), "send",
- * "rooms" or "admin". */
+ * "rooms", "signalling" or "admin". */
 bool claims_can(const struct claims *, const char *right);
 /* Returns true if the token is an administrator's, or has a right to register that names exactly
  * this peer ID. */

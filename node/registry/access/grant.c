@@ -62,8 +62,8 @@ static bool scope_add(struct claims *claims, struct span value, char error[ERROR
     if (claims_wrong_right(right, &len) != NULL) {
         snprintf(error, ERROR_MAX_BYTES,
                  "can: \"%.100s\" is not a permission; use read, register, register:ARCHETYPE, "
-                 "register:ARCHETYPE/ID, send, send:ARCHETYPE, send:ARCHETYPE/ID, rooms, public "
-                 "or admin",
+                 "register:ARCHETYPE/ID, send, send:ARCHETYPE, send:ARCHETYPE/ID, rooms, "
+                 "signalling, public or admin",
                  right);
         return false;
     }
@@ -153,7 +153,8 @@ bool grant_read(struct span request, uint64_t now_s, struct claims *claims,
     if (claims->is_public && claims_can(claims, "admin"))
         return grant_refuse(error, "can: a public token cannot have the `admin` permission");
     if (claims->is_public && !claims_can(claims, "read") && !claims_can(claims, "register") &&
-        !claims_can_send_some(claims) && !claims_can(claims, "rooms"))
+        !claims_can_send_some(claims) && !claims_can(claims, "rooms") &&
+        !claims_can(claims, "signalling"))
         return grant_refuse(error, "can: `public` only restricts other permissions; add one, such "
                                    "as `read`");
     claims->made_s = now_s;

@@ -118,3 +118,14 @@ unsigned limiter_take_on_credit(struct limiter *pace, uint64_t who, enum rate_ki
                               memory_order_relaxed);
     return wait_s;
 }
+
+void limiter_add_debt(struct limiter *pace, uint64_t who, enum rate_kind kind, uint64_t per_second,
+                      uint64_t count, uint64_t now_ms)
+{
+    struct account *account = account_of(pace, who + 2 * (uint64_t)kind);
+    uint64_t paid_ns = atomic_load_explicit(&account->paid_ns, memory_order_relaxed);
+    uint64_t now_ns = now_ms * 1000000;
+
+    paid_ns = (paid_ns > now_ns ? paid_ns : now_ns) + count * (SECOND_NS / per_second);
+    atomic_store_explicit(&account->paid_ns, paid_ns, memory_order_relaxed);
+}

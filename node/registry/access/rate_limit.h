@@ -49,3 +49,6 @@ struct rate_charge {
  * left. The excess is a debt, and all further actions of this kind wait until it is paid. */
 unsigned limiter_take_on_credit(struct limiter *, uint64_t who, enum rate_kind, struct rate_charge,
                                 uint64_t now_ms);
+/* Counts a further cost of an action that has already been allowed. */
+void limiter_add_debt(struct limiter *, uint64_t who, enum rate_kind, uint64_t per_second,
+                      uint64_t count, uint64_t now_ms);

@@ -296,7 +296,8 @@ static bool token_grants(const struct claims *claims, enum right right)
         return claims_can_send_some(claims);
     return claims_can(claims, names[right]) ||
            (right == RIGHT_ICE &&
-            (claims_can(claims, "rooms") || (claims->is_public && claims_can_send_some(claims))));
+            (claims_can(claims, "rooms") || claims_can(claims, "signalling") ||
+             (claims->is_public && claims_can_send_some(claims))));
 }
 
 bool caller_may(struct api *api, struct http_exchange *exchange, const struct caller *caller,

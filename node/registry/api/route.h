@@ -67,6 +67,11 @@ struct route {
      * clients send it, or an empty span, and may read HEADER_REST. The node has only a part of such
      * an API, so other methods get 404 like its other paths. */
     struct span (*foreign_token)(const struct http_request *);
+    /* For clients that choose their own base path: a GET request that matches no route also goes
+     * here if its path has this end, and its query has this start. Optional. */
+    struct {
+        const char *path_end, *query_start;
+    } any_prefix;
     const struct addon *addon; /* set by the router; NULL for the node's own routes */
 };
 

@@ -89,6 +89,24 @@ bool visitor_check_room_rate(struct api *api, struct http_exchange *exchange,
                        "recipient; " VISITOR_LIMIT_ADVICE);
 }
 
+bool visitor_try_charge(struct api *api, const struct caller *caller, size_t bytes)
+{
+    struct rate_charge charge = {.per_second = rate_per_s(api), .count = rate_units(bytes)};
+
+    if (limiter_take_on_credit(api->options.pace, rate_account(api, caller), RATE_MESSAGES, charge,
+                               api->http.now_ms) == 0)
+        return true;
+    api_count(api, paced);
+    return false;
+}
+
+void visitor_add_debt(struct api *api, const struct caller *caller, size_t bytes, uint64_t count,
+                      uint64_t divisor)
+{
+    limiter_add_debt(api->options.pace, rate_account(api, caller), RATE_MESSAGES,
+                     rate_per_s(api) * divisor, rate_units(bytes) * count, api->http.now_ms);
+}
+
 bool visitor_admit(struct api *api, const struct http_request *request,
                    struct http_exchange *exchange, const struct caller *caller)
 {

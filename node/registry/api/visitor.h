@@ -12,6 +12,7 @@
  *  4. Only the routes with FOR_VISITORS and the WebSocket messages with CONNECT_FOR_VISITORS are
  *     open, so anything new is closed.
  *  5. A visitor publishes only to rooms, and pays for every recipient (connect_groups.c).
+ *  6. The routes of other signalling protocols need the permission `signalling` (signal_access.h).
  *
  * Unless stated otherwise, the functions here accept any other caller without an effect. Those that
  * take an exchange return false after they have responded with an error. */
@@ -30,6 +31,14 @@ bool visitor_check_rate(struct api *, struct http_exchange *, const struct calle
  * for it. This also limits a caller that is no visitor, by its token. */
 bool visitor_check_room_rate(struct api *, struct http_exchange *, const struct caller *,
                              size_t bytes, uint32_t recipient_count);
+/* Counts a message of `bytes` like visitor_check_rate, for a protocol that cannot refuse it.
+ * Returns false if the address has no allowance left, so that the message has to wait. Only for
+ * visitors. */
+bool visitor_try_charge(struct api *, const struct caller *, size_t bytes);
+/* Adds `count` / `divisor` times the cost of such a message, even without allowance. Only for
+ * visitors. */
+void visitor_add_debt(struct api *, const struct caller *, size_t bytes, uint64_t count,
+                      uint64_t divisor);
 /* If `is_used`, refuses `field` because a public token cannot do `action`, such as "set a weight".
  */
 bool visitor_check_unused(struct api *, struct http_exchange *, const struct caller *, bool is_used,

@@ -34,7 +34,7 @@ OPEN_MESSAGES = {
     *("register", "heartbeat", "goodbye", "watch", "unwatch", "call", "keepalive", "ice"),
     *("send", "confirm", "reject", "join", "leave"),
 }
-SIGNALLING = {"GET /peerjs", "GET /y-webrtc", "GET /tracker"}
+SIGNALLING = {"GET /peerjs", "GET /y-webrtc", "GET /tracker", "GET /trystero"}
 UPGRADE = {
     "Connection": "Upgrade",
     "Upgrade": "websocket",

@@ -31,7 +31,7 @@ ROUTES = {
     "search": ["POST /search", "GET /.well-known/ard.json", "GET /.well-known/ai-catalog.json",
                "GET /v1/peers/x/card"],
     "signalling": ["GET /peerjs", "GET /peerjs/id", "GET /peerjs/peers", "GET /y-webrtc",
-                   "GET /tracker"],
+                   "GET /tracker", "GET /trystero"],
 }  # fmt: skip
 TYPES = {
     "jobs": ["ask", "continue", "cancel", "work", "result", "moving"],

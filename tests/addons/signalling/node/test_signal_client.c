@@ -363,9 +363,7 @@ Test(signal_client, what_a_peerjs_client_lacks_is_named)
 {
     cr_assert(says(frames_told(conn_upgraded("/peerjs?key=peerjs&id=a", "")),
                    "No id, token, or key supplied"));
-    cr_assert(
-        says(frames_told(conn_upgraded("/peerjs?key=k&id=a&token=t", "")), "Invalid key provided"));
-    cr_assert(says(frames_told(conn_upgraded("/peerjs?key=%zz", "")), "contains an invalid"));
+    cr_assert(says(frames_told(conn_upgraded("/peerjs?id=%zz", "")), "contains an invalid"));
     cr_assert(answers("GET", "/peerjs", NULL, 426, "Upgrade: websocket"));
     cr_assert(answers("GET", "/peerjs/peers", NULL, 401, "listing peer IDs is disabled"));
     cr_assert_eq(strlen(answer_body_text(answer_to("GET", "/peerjs/id?ts=1", NULL))), 36U);
