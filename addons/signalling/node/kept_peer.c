@@ -120,8 +120,9 @@ struct kept_peer *kept_peer_new(struct signal_client *client,
         signal_access_subscribe(client);
     table_add(&signal_clients_of(api)->by_id,
               view_hash(&api->view, span_of_text(identity->peer_id)), kept);
-    table_add(&signal_clients_of(api)->by_room,
-              view_hash(&api->view, span_of_text(identity->archetype)), kept);
+    if (client->protocol->has_rooms)
+        table_add(&signal_clients_of(api)->by_room,
+                  view_hash(&api->view, span_of_text(identity->archetype)), kept);
     return kept;
 }
 
@@ -157,8 +158,9 @@ static void kept_peer_free(struct kept_peer *kept)
             ((struct signal_request *)ask)->kept = NULL;
     table_remove(&signal_clients_of(api)->by_id,
                  view_hash(&api->view, span_of_text(kept->identity.peer_id)), kept);
-    table_remove(&signal_clients_of(api)->by_room,
-                 view_hash(&api->view, span_of_text(kept->identity.archetype)), kept);
+    if (client->protocol->has_rooms)
+        table_remove(&signal_clients_of(api)->by_room,
+                     view_hash(&api->view, span_of_text(kept->identity.archetype)), kept);
     TAILQ_REMOVE(&client->kept_peers, kept, next);
     client->kept_count--;
     if (client->protocol->has_rooms)

@@ -37,7 +37,10 @@ struct signal_opening;
 
 /* All signalling clients of this thread. */
 struct signal_clients {
-    struct table by_id, by_room; /* the clients' peers (struct kept_peer) */
+    struct table by_id; /* the clients' peers (struct kept_peer) */
+    /* Peers in a topic or torrent, by archetype. All PeerJS clients share one archetype, so if they
+     * were included, each newcomer would take time in proportion to their number. */
+    struct table by_room;
 };
 
 /* A peer that the node keeps registered for a client, or the client's membership in a group. */
