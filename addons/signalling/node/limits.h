@@ -32,6 +32,9 @@ static_assert((HTTP_MESSAGE_MAX_BYTES + SEAL_OVERHEAD) / 3 * 4 + 1024 * 50 <= ST
 #define SIGNAL_OFFERS_MAX 82
 /* How long a WebRTC offer can be answered. WebTorrent clients drop their offers after 50 s. */
 #define SIGNAL_OFFER_MS 60000
+/* How long a repeated WebRTC offer goes to the same member (offer_turn.h). Trystero repeats an
+ * unanswered offer after 233 ms, which is too early for many answers, and 533 ms later again. */
+#define SIGNAL_OFFER_REPEAT_MS 500
 /* How many received WebRTC offers a client can still answer. If there are more, the oldest is
  * forgotten. */
 #define SIGNAL_OFFERS_HEARD_MAX 1024

@@ -25,6 +25,7 @@
 
 #include "addons/messaging/node/groups/local_groups.h"
 #include "addons/signalling/node/limits.h"
+#include "addons/signalling/node/offer_turn.h"
 #include "addons/signalling/node/signal_identity.h"
 #include "base/json_object.h"
 #include "node/registry/api/addon.h"
@@ -78,6 +79,7 @@ struct kept_peer {
     uint64_t joined_ms; /* when the client joined the group, or 0 */
     /* When the client sent its first message to the room, or 0. */
     uint64_t greeted_ms;
+    struct offer_turn offer_turn; /* only in a torrent */
 };
 
 struct signal_protocol {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* signal_offers.c - sends WebRTC offers to random members of a group, and returns their answers
+/* signal_offers.c - sends WebRTC offers to the members of a group, and returns their answers
  *
  * A node knows how many members of the group each other node has, but not who they are. So it sends
  * an offer to a node, which passes it to one of its members. If no member there can take the offer,
@@ -10,17 +10,18 @@
  * the offer stores this address for the answer. Nodes send each other these messages, encrypted:
  *
  *     {"offers":[...],"peer_id":...,"info_hash":...,"from":ID,"node":TAG,"client":NUMBER,
- *      "tried":[TAG...]}
+ *      "tried":[TAG...],"skip":NUMBER}
  *     {"to":ID,"client":NUMBER,"say":{...}}       for the client; 0: for all its connections
- *     {"to":ID,"client":NUMBER,"again":{...}}     for its node: offers that found no member */
+ *     {"to":ID,"client":NUMBER,"again":{...}}     for its node: offers that found no member
+ *
+ * "skip" is the number of members to pass over, starting with the newest. Without it, and at nodes
+ * up to release 1.10.0, the offers go to the members after the previous offer's recipient. */
 #include <string.h>
 
 #include "addons/signalling/node/offers.h"
 #include "addons/signalling/node/signal_task.h"
 #include "base/input.h"
 #include "base/mem.h"
-#include "base/prng.h"
-#include "crypto/key.h"
 
 /* The return address of a WebRTC offer, where the answer must be sent. */
 struct signal_return {
@@ -29,59 +30,6 @@ struct signal_return {
     uint64_t node, client;
     uint64_t until_ms;
 };
-
-/* --- Random choice of members --- */
-
-/* A uniform random sample of the group's members. Members are numbered in the order in which
- * choice_among counts them. */
-struct choice {
-    uint64_t seen; /* number of members counted so far */
-    /* Sample size, and index in `places` of the next sampled member. */
-    size_t count, next;
-    uint64_t places[SIGNAL_OFFERS_MAX]; /* numbers of the sampled members, ascending */
-};
-
-/* Adds member number `place` to the sample. If the sample already contains it, adds `last` instead
- * (Floyd's algorithm), which is larger than all numbers in the sample. */
-static void choose(struct choice *choice, uint64_t place, uint64_t last)
-{
-    size_t at = choice->count;
-
-    while (at > 0 && choice->places[at - 1] > place)
-        at--;
-    if (at > 0 && choice->places[at - 1] == place) {
-        at = choice->count;
-        place = last;
-    }
-    memmove(choice->places + at + 1, choice->places + at,
-            (choice->count++ - at) * sizeof *choice->places);
-    choice->places[at] = place;
-}
-
-/* Randomly picks the sample with Floyd's algorithm, whose running time depends only on `wanted`,
- * because a torrent may have millions of members. */
-static void choice_begin(struct choice *choice, uint64_t all, size_t wanted)
-{
-    struct prng random;
-    uint8_t seed[32];
-
-    *choice = (struct choice){0};
-    key_random(seed, sizeof seed);
-    prng_seed(&random, seed);
-    for (uint64_t last = all > wanted ? all - wanted : 0; last < all; last++)
-        choose(choice, prng_next(&random) % (last + 1), last);
-}
-
-/* Returns how many of the next `count` members are in the sample. */
-static size_t choice_among(struct choice *choice, uint64_t count)
-{
-    size_t before = choice->next;
-
-    choice->seen += count;
-    while (choice->next < choice->count && choice->places[choice->next] < choice->seen)
-        choice->next++;
-    return choice->next - before;
-}
 
 /* --- Return addresses of offers --- */
 
@@ -149,16 +97,24 @@ static void put_offers(struct json_writer *json, struct offers *offers, size_t c
     writer_put_raw(json, "info_hash", offers_value(offers, "info_hash"));
 }
 
-static void offers_send(struct kept_peer *kept, uint64_t node, struct offers *offers, size_t count)
+/* Sends a node the offers for its chosen members, if it has any. */
+static void offers_send(struct kept_peer *kept, uint64_t node, uint32_t member_count,
+                        struct offer_choice *choice, struct offers *offers)
 {
+    uint64_t skipped;
+    size_t count = offer_choice_among(choice, member_count, &skipped);
     struct signal_client *client = kept->client;
     struct json_members tried;
     struct json_writer json;
     struct buffer said;
     struct span tag;
 
+    if (count == 0)
+        return;
     said_begin(&said, &json);
     put_offers(&json, offers, count);
+    if (member_count <= GROUP_STEP_MEMBERS) /* skipping more would delay other clients */
+        writer_put_number(&json, "skip", skipped);
     writer_put_string(&json, "from", kept->identity.peer_id);
     writer_put_number(&json, "node", client->conn.api->view.own_tag);
     writer_put_number(&json, "client", signal_client_number(client));
@@ -192,8 +148,8 @@ static struct span offer_heard(struct buffer *said, struct offers *offers)
 
 /* Returns how many group members on `node` could receive the offers, not counting the sender.
  * Returns 0 if the offers have already been sent to that node. */
-static size_t others_at(const struct kept_peer *kept, const struct offers *offers,
-                        const struct group_at_node *node)
+static uint32_t others_at(const struct kept_peer *kept, const struct offers *offers,
+                          const struct group_at_node *node)
 {
     struct json_members tried;
     struct span text;
@@ -226,16 +182,18 @@ static bool old_other_next(const struct kept_peer *kept, struct peer_order_place
     return false;
 }
 
-/* Sends WebRTC offers to the sampled members on nodes without group support. Keeps the remaining
+/* Sends WebRTC offers to the chosen members on nodes without group support. Keeps the remaining
  * offers for a short time, for members that are not visible here yet. */
-static void offers_write_old(struct kept_peer *kept, struct choice *choice, struct offers *offers)
+static void offers_write_old(struct kept_peer *kept, struct offer_choice *choice,
+                             struct offers *offers)
 {
     struct peer_order_place at = {0, 0};
     struct signal_identity other;
     struct buffer said, sealed;
+    uint64_t skipped;
 
     while (old_other_next(kept, &at, &other)) {
-        if (choice_among(choice, 1) == 0 || offers->next == offers->count)
+        if (offer_choice_among(choice, 1, &skipped) == 0 || offers->next == offers->count)
             continue;
         signal_send(kept->client, &kept->identity, &other, offer_heard(&said, offers),
                     span_of("", 0));
@@ -256,7 +214,7 @@ static void offers_write_old(struct kept_peer *kept, struct choice *choice, stru
     buffer_free(&sealed);
 }
 
-/* WebRTC offers that are about to be sent to random members of a group. */
+/* WebRTC offers that are about to be sent to members of a group. */
 struct offers_sending {
     struct signal_task task; /* must be first */
     struct signal_identity from;
@@ -266,28 +224,28 @@ struct offers_sending {
     struct buffer message;
 };
 
-/* Sends each WebRTC offer to a different random member of the group. */
+/* Sends each WebRTC offer to a different member of the group. */
 static void offers_make(struct kept_peer *kept, struct offers *offers, struct span nodes)
 {
     const struct group_at_node *node = (const void *)nodes.data;
     const struct group_at_node *end = node + nodes.len / sizeof *node;
-    bool has_old = node_lacks_groups(kept->client->conn.api, 0);
+    const struct api *api = kept->client->conn.api;
+    bool has_old = node_lacks_groups(api, 0);
     struct peer_order_place at = {0, 0};
     struct signal_identity other;
-    struct choice choice;
-    size_t others = 0;
+    uint64_t others = 0;
 
+    if (offers->count == 0)
+        return;
     for (const struct group_at_node *one = node; one < end; one++)
         others += others_at(kept, offers, one);
     while (has_old && old_other_next(kept, &at, &other))
         others++;
-    choice_begin(&choice, others, offers->count);
-    for (; node < end; node++) {
-        size_t chosen = choice_among(&choice, others_at(kept, offers, node));
-
-        if (chosen > 0)
-            offers_send(kept, node->tag, offers, chosen);
-    }
+    struct offer_choice choice =
+        offer_turn_take(&kept->offer_turn, others, offers->count,
+                        view_hash(&api->view, offers->list[0].text), api->http.now_ms);
+    for (; node < end; node++)
+        offers_send(kept, node->tag, others_at(kept, offers, node), &choice, offers);
     if (has_old)
         offers_write_old(kept, &choice, offers);
 }
@@ -375,10 +333,20 @@ static struct group_reading *offers_news_new(struct group_member *member)
     return &news->reading;
 }
 
-static bool may_hear(const struct kept_peer *kept, struct span from)
+static bool may_hear(const struct group_member *reader, struct group_member *member,
+                     struct span from)
 {
-    return !json_says(from, kept->identity.peer_id) &&
-           client_outbox_has_room(&kept->client->conn.outbox, 0);
+    return member->hear == reader->hear &&
+           !json_says(from, kept_peer_of(member)->identity.peer_id) &&
+           client_outbox_has_room(&kept_peer_of(member)->client->conn.outbox, 0);
+}
+
+/* Makes group_rotate continue after the newest `count` members that could take an offer. */
+static void members_skip(struct group_member *reader, struct span from, uint64_t count)
+{
+    group_rewind(reader);
+    for (size_t looks = GROUP_STEP_MEMBERS; count > 0 && looks > 0; looks--)
+        count -= may_hear(reader, group_rotate(reader), from);
 }
 
 static void offer_give(struct kept_peer *kept, struct offers *offers)
@@ -423,12 +391,14 @@ static void offers_take(struct group_member *reader, struct offers *offers)
     if (offers_value(offers, "peer_id").len == 0 || offers_value(offers, "info_hash").len == 0 ||
         from.len < 2)
         return;
+    if (offers_value(offers, "skip").len > 0)
+        members_skip(reader, from, offers_number(offers, "skip"));
     for (size_t looks = GROUP_STEP_MEMBERS; offers->next < offers->count && looks > 0; looks--) {
         member = group_rotate(reader);
         if (member == first)
             break;
         first = first == NULL ? member : first;
-        if (member->hear == reader->hear && may_hear(kept_peer_of(member), from))
+        if (may_hear(reader, member, from))
             offer_give(kept_peer_of(member), offers);
     }
     if (offers->next < offers->count)

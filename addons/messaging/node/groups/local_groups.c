@@ -276,6 +276,11 @@ struct group_member *group_rotate(struct group_member *member)
     return turn;
 }
 
+void group_rewind(struct group_member *member)
+{
+    member->group->turn = NULL;
+}
+
 /* --- Reading messages --- */
 
 struct group_reading *group_read(struct group_member *member, struct shared_text *text)

@@ -90,6 +90,8 @@ struct group_reading *group_reading_begin(const struct api *, const struct lette
 /* Returns a different member of the same group on each call (round robin). Clients of several
  * protocols may have joined the same group, so check the member's `hear` function first. */
 struct group_member *group_rotate(struct group_member *);
+/* Makes group_rotate start again with the group's newest member. */
+void group_rewind(struct group_member *);
 /* Returns the group, or NULL if it has no members on this node. */
 struct local_group *group_find_local(const struct api *, struct span name);
 /* Publishes `data`, which may be any JSON, to all members except the client with this number.
