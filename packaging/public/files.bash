@@ -14,6 +14,8 @@ placeholder_value() {
     PUBLIC_IP) echo "$public_ip" ;;
     PRIVATE_IP) ip -j -4 route get "$public_ip" | jq -er '.[0].prefsrc' ;;
     HOST_IPS) node_member_addresses ;;
+    OTHER_HOSTS) failover_servers ;;
+    FAILOVER_SECRET) failover_secret ;;
     TURN_USER) echo aurora-turn ;;
     TURN_SECRET) cat "$STATE/turn-secret" ;;
     RELAY_BYTES_PER_S) echo $((relay_limit * 125000)) ;;

@@ -25,6 +25,7 @@ source "$HERE/preflight.bash"
 source "$HERE/host-firewall.bash"
 source "$HERE/node.bash"
 source "$HERE/servers.bash"
+source "$HERE/failover.bash"
 source "$HERE/updates.bash"
 source "$HERE/certificate.bash"
 source "$HERE/token.bash"
@@ -74,6 +75,7 @@ set_up() {
         socat:socat
     packages_mask_unconfigured
     servers_prepare
+    failover_find_hosts
     node_validate
     if [[ ! $behind_proxy ]]; then
         echo "Checking the certificate, and requesting one if needed"
@@ -114,8 +116,8 @@ renew() {
     local status=0 step
     try_step address_follow
     settings_load "$CONFIG/settings"
-    for step in certificate_apply token_renew firewall_renew edge_follow_update relay_follow_update
-    do
+    for step in certificate_apply token_renew firewall_renew failover_renew edge_follow_update \
+        relay_follow_update; do
         try_step $step
     done
     check_site || status=8
@@ -140,7 +142,7 @@ take_down() {
     servers_remove
     token_revoke
     node_restore
-    rm -rf "$CONFIG" "$STATE"/{edge.map,token,token.for,applied-*}
+    rm -rf "$CONFIG" "$STATE"/{edge.map,token,token.for,site-addresses,applied-*}
     echo "This host is not public."
     [[ ! -d $STATE ]] || echo "Debian's packages are kept, as are the secrets in $STATE."
     packages_print_masks

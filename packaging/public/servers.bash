@@ -109,7 +109,9 @@ edge_apply() {
 }
 
 edge_write() { # FRONTEND_TEMPLATE...
-    file_generate "$CONFIG/haproxy.cfg" aurora-edge haproxy.cfg haproxy-checks.cfg "$@"
+    local templates=(haproxy.cfg)
+    ! failover_is_on || templates+=(haproxy-failover.cfg)
+    file_generate "$CONFIG/haproxy.cfg" aurora-edge "${templates[@]}" haproxy-checks.cfg "$@"
 }
 
 edge_frontends() {

@@ -8,7 +8,9 @@ from pathlib import Path
 import pytest
 
 from harness import wait_until
-from public_lab import NAME, REQUIREMENTS, UP, URL, PublicHost, public_lab
+from installations import release_installer
+from public_lab import (FIRST_RELEASE, INSTALLER, NAME, REQUIREMENTS, UP, URL, Lab, PublicHost,
+                        public_lab)  # fmt: skip
 from rtc_peers import TIMEOUT_S
 
 pytestmark = [
@@ -49,3 +51,44 @@ def test_one_line_adds_a_host_and_pages_survive_the_death_of_any(tmp_path: Path)
 
         assert "stays in its cluster" in first.public("down")
         first.sh("aurora status --wait --min-nodes 3 --timeout 120")
+
+
+def status_at(lab: Lab, host: PublicHost, path: str) -> int:
+    """Requests the site's name, as a browser does that has chosen this host's address."""
+    return lab.status(path, "--resolve", f"{NAME}:443:{host.address}")
+
+
+def test_site_survives_a_stopped_node_once_both_hosts_are_upgraded(tmp_path: Path) -> None:
+    with public_lab(tmp_path) as lab:
+        first, second = PublicHost(lab, 1), PublicHost(lab, 2)
+        first.do(release_installer(lab.folder / "release", FIRST_RELEASE))
+        first.public(f"{UP} --host {first.dns_name}")
+        second.sh(first.sh(f"aurora public invite {second.dns_name}"))
+        lab.add_record(NAME, second.address)
+
+        def upgrade(host: PublicHost) -> None:
+            host.do(INSTALLER)
+            host.sh("systemctl stop aurora-public.timer")
+            assert host.hourly_run() == 0
+
+        def wait_for_failover(host: PublicHost) -> None:
+            wait_until(lambda: status_at(lab, host, "/v1/peers") == 200, TIMEOUT_S,
+                       "the other host responds")  # fmt: skip
+
+        upgrade(first)
+        assert [status_at(lab, host, "/v1/peers") for host in (first, second)] == [200, 200]
+        first.sh("systemctl stop aurora")
+        assert [status_at(lab, host, "/v1/peers") for host in (first, second)] == [503, 200]
+        upgrade(second)
+        wait_for_failover(first)
+        assert status_at(lab, first, "/ready") == 503
+        assert "FAILED  HTTPS: status 503" in first.public("check", 8)
+        assert status_at(lab, first, "/public-health") == 503
+
+        second.move_to("203.0.113.77")
+        lab.change_record(second.dns_name, second.address)
+        lab.change_record(NAME, first.address)
+        lab.add_record(NAME, second.address)
+        first.sh("systemctl stop aurora-public.timer")
+        assert first.hourly_run() == 8, "its node is still stopped"
+        wait_for_failover(first)

@@ -45,6 +45,15 @@ def plain_haproxy(folder: Path, bind: str, node: str, token: str = "none") -> st
     return replaced(r"127\.0\.0\.1:4780", node, text)
 
 
+def with_failover(config: str, run: Path, name: str, secret: str, others: list[str]) -> str:
+    """Adds what `aurora public` adds to haproxy.cfg for the other hosts' addresses. `run` gets a
+    Unix socket, so its path must be short."""
+    servers = "".join(f"    server {address} {address}:443\n" for address in others)
+    text = render("haproxy-failover.cfg", RUN=run, NAME=name, FAILOVER_SECRET=secret,
+                  OTHER_HOSTS=servers)  # fmt: skip
+    return replaced(r"(?m)^    server node .*\n", r"\g<0>" + text, config)
+
+
 def narrow_permissions() -> list[str]:
     """Returns the options of `aurora token new` for a site that protects its own peers."""
     words = shlex.split(manual.example("public-site-can"))
