@@ -48,6 +48,7 @@ print_summary() {
     else
         echo "On this host, anybody now has these permissions: $can"
     fi
+    settings_suggest_signalling
     echo "The relay sends at most $relay_limit Mbit/s, or $((relay_limit * 31 * 86400 / 8000)) GB" \
         "a month in the worst case (--relay-limit)."
     if [[ $host != "$name" ]]; then

@@ -8,7 +8,7 @@ SETTINGS=(name host origin acme relay_limit agree_tos behind_proxy require_token
     is_invited public_ip)
 name='' host='' origin='' acme=https://acme-v02.api.letsencrypt.org/directory relay_limit=20
 agree_tos='' behind_proxy='' require_token='' publish_peers='' is_invited='' public_ip=''
-can='read register send rooms' saved_can=''
+can='read register send rooms signalling' saved_can='' # an existing site loads its own
 is_opening='' # this run switches --require-token off
 
 require_match() { # WHAT VALUE PATTERN EXPECTED
@@ -48,8 +48,8 @@ settings_take() { # OPTION=VALUE...
             ;;
         can)
             require_match --can "$value" \
-                'public|read|rooms|(register|send)(:[^[:space:][:cntrl:]]+)?' \
-                "one of read, rooms, register[:ARCHETYPE[/ID]] and send[:ARCHETYPE[/ID]]"
+                'public|read|rooms|signalling|(register|send)(:[^[:space:][:cntrl:]]+)?' \
+                "read, rooms, signalling, register[:ARCHETYPE[/ID]] or send[:ARCHETYPE[/ID]]"
             [[ ! $value =~ ^register:(turn|stun)(/|$) ]] ||
                 fail_usage "--can: $value would let anybody redirect your visitors' calls"
             new_can+=${new_can:+ }$value can=$new_can
@@ -70,12 +70,26 @@ settings_take() { # OPTION=VALUE...
 
 settings_require_complete() {
     [[ $name ]] || fail_usage "the site's DNS name is missing"
-    [[ " $can " =~ \ (read|rooms)\  || (" $can" == *' register'* && " $can" == *' send'*) ]] ||
-        fail_usage "add --can read or --can rooms, or both register and send; visitors can" \
-            "otherwise reach nobody"
+    [[ " $can " =~ \ (read|rooms|signalling)\  ||
+        (" $can" == *' register'* && " $can" == *' send'*) ]] ||
+        fail_usage "add --can read or --can rooms or --can signalling, or both register and send;" \
+            "visitors can otherwise reach nobody"
     [[ $agree_tos || $behind_proxy ]] ||
         fail_usage "add --agree-tos to accept the certificate authority's terms of service" \
             "(Let's Encrypt: https://letsencrypt.org/repository/)"
+}
+
+# --can replaces all permissions, so the printed command repeats the present ones.
+settings_suggest_signalling() {
+    local each permissions command='sudo aurora public up'
+    [[ ! $require_token && " $can " != *' signalling '* ]] || return 0
+    read -ra permissions <<<"$can signalling"
+    for each in "${permissions[@]}"; do
+        [[ $each =~ ^[a-z0-9:/_.-]+$ ]] || each=${each@Q}
+        command+=" --can $each"
+    done
+    echo "To admit pages that use PeerJS, y-webrtc, Trystero or WebTorrent, run:"
+    echo "  $command"
 }
 
 settings_load() { # FILE

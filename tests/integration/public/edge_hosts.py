@@ -51,8 +51,9 @@ class EdgeHost:
         text = replaced("bind :", f"bind {self.address}:", text)
         text = replaced("127.0.0.1:4780", self.node.http, text)
         text = replaced("gt 1200", f"gt {CONNECTIONS_MAX}", text)
-        (self.folder / "haproxy.cfg").write_text(text)
-        process = subprocess.Popen(["haproxy", "-db", "-n", "400", "-f", self.folder / "haproxy.cfg"])
+        config = self.folder / "haproxy.cfg"
+        config.write_text(text)
+        process = subprocess.Popen(["haproxy", "-db", "-n", "400", "-f", config])
         self.site.stack.callback(process.wait)
         self.site.stack.callback(process.kill)
 
@@ -79,9 +80,9 @@ class EdgeHost:
         wait_until(has_result, TIMEOUT_S, f"{self.name}'s check of {other.name} is {result}")
 
     def connect(self, visitor: str = ANN) -> http.client.HTTPConnection:
+        context = ssl._create_unverified_context()
         connection = http.client.HTTPSConnection(self.address, 443, timeout=TIMEOUT_S,
-                                                 source_address=(visitor, 0),
-                                                 context=ssl._create_unverified_context())  # fmt: skip
+                                                 source_address=(visitor, 0), context=context)
         self.site.stack.callback(connection.close)
         return connection
 
@@ -111,7 +112,7 @@ class EdgeSite:
         self.hosts = [EdgeHost(self, number + 1) for number in range(count)]
         for host in self.hosts:
             aurora("status", "--wait", "--min-nodes", str(count), "--data", str(host.node.data))
-        self.token = self.new_token("public", "read", "register")
+        self.token = self.new_token("public", "read", "register", "signalling")
 
     def new_token(self, *permissions: str) -> str:
         return str(aurora("token", "new", *(f"--can={each}" for each in permissions),

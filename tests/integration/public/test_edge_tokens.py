@@ -9,7 +9,7 @@ from typing import Iterator
 
 import pytest
 
-from edge_hosts import EdgeSite
+from edge_hosts import UPGRADE, EdgeSite
 from own_network import own_network  # noqa: F401
 
 pytestmark = pytest.mark.extended("needs root and HAProxy")
@@ -32,6 +32,22 @@ def test_applications_own_jwt_keeps_the_public_token(site: EdgeSite) -> None:
         assert host.request(f"/discover?{query}")[0] == 200, query
     assert host.request(f"/v1/peers/{OWN_JWT}")[0] in (400, 404)
     assert host.request(f"/discover?access_token={OWN_JWT}")[0] == 401
+
+
+def test_peerjs_pages_connect_with_any_path_and_token(site: EdgeSite) -> None:
+    (host,) = site.hosts
+    paths = ["", "/", "/my/app", "/install", "/public-health", "/ready", "/a%20b", f"/{OWN_JWT}"]
+    for number, path in enumerate(paths):
+        assert host.request(f"{path}/mykey/id?ts=1.5")[0] == 200, path
+        target = f"{path}/peerjs?key=mykey&id=page{number}&token={OWN_JWT}&version=1.5.5"
+        assert host.request(target, UPGRADE)[0] == 101, path
+
+
+def test_site_with_only_signalling_passes_the_requests_of_the_check(site: EdgeSite) -> None:
+    (host,) = site.hosts
+    token = {"X-Api-Key": site.new_token("public", "signalling")}
+    assert host.request("/v1/ice", token)[0] == 200
+    assert host.request("/v1/connect", {**token, **UPGRADE})[0] == 101
 
 
 def test_auroras_token_in_the_url_is_used(site: EdgeSite) -> None:

@@ -62,7 +62,8 @@ def test_no_request_fails_after_a_crash(site: EdgeSite) -> None:
     started = time.monotonic()
     assert {answering_node(first, token) for _ in range(20)} == {"host2", "host3"}
     assert time.monotonic() - started < 20, "HAProxy waits a second before it repeats an attempt"
-    assert first.request("/v1/connect", UPGRADE)[0] == 101
+    assert first.request("/peerjs/id?ts=1.5")[0] == 200
+    assert first.request("/peerjs?key=peerjs&id=ann&token=a", UPGRADE)[0] == 101
 
     first.node.start([others[0].node])
     wait_until(lambda: answering_node(first, token) == "host1", TIMEOUT_S, "the node is used again")
@@ -84,7 +85,8 @@ def test_draining_node_gets_no_visitors_while_it_still_listens(site: EdgeSite) -
 def test_requests_about_this_host_are_not_passed_on(site: EdgeSite) -> None:
     first, _ = start_pair(site)
     first.node.kill()
-    assert statuses(first, ("/health", {}), ("/health", {"Host": f"{NAME.upper()}:443"})) == [200] * 2
+    for name in (NAME, f"{NAME.upper()}:443"):
+        assert first.request("/health", {"Host": name})[0] == 200
     assert statuses(first, ("/ready", {}), ("/dev/ready/?a", {}), ("/public-health", {}),
                     ("/health", {"Host": "host1.example.net"})) == [503] * 4  # fmt: skip
 
@@ -108,6 +110,10 @@ def test_visitors_keep_their_own_addresses(site: EdgeSite) -> None:
     assert address_seen("ben", first.connect(BEN), forged) == BEN
     with contextlib.closing(http.client.HTTPConnection(first.behind, 4779)) as web_server:
         assert address_seen("carl", web_server, {"X-Forwarded-For": f"192.0.2.9, {BEN}"}) == BEN
+    # A receiving host's web server adds the address of the passing host.
+    passed = {"Aurora-Forwarded": f"{SECRET} ,{ANN}", "X-Forwarded-For": first.address}
+    with contextlib.closing(http.client.HTTPConnection(second.behind, 4779)) as web_server:
+        assert address_seen("dora", web_server, passed) == ANN
     for host in (first, second):
         assert statuses(host, ("/health", {"Aurora-Forwarded": "guess 192.0.2.9"}),
                         ("/health", {"Aurora-Forwarded": ""}),

@@ -3,6 +3,8 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
 
 from harness import AURORA, run
@@ -32,11 +34,36 @@ def test_visitors_cannot_get_an_operators_permission(permission: str) -> None:
 
 
 @pytest.mark.parametrize("can, status", [("read", 0), ("rooms", 0), ("register:a send:a", 0),
-                                         ("send", 1), ("register:send", 1)])  # fmt: skip
+                                         ("signalling", 0), ("send", 1),
+                                         ("register:send", 1)])  # fmt: skip
 def test_visitors_must_be_able_to_reach_somebody(can: str, status: int) -> None:
     options = ["name=a.example.net", "agree-tos=", *(f"can={one}" for one in can.split())]
     run("bash", "-euc", f"{VALIDATE}; settings_require_complete",
         ROOT / "packaging/public/settings.bash", *options, status=status)  # fmt: skip
+
+
+def output_of(command: str, *options: str) -> str:
+    return str(run("bash", "-euc", f"{VALIDATE}; {command}",
+                   ROOT / "packaging/public/settings.bash", *options)).strip()  # fmt: skip
+
+
+def test_only_new_sites_grant_signalling() -> None:
+    saved = ROOT / "tests/releases/1.10.0/public/settings"
+    assert "signalling" in output_of('echo "$can"').split()
+    assert output_of(f'settings_load "{saved}"; echo "$can"') == "read register:browser"
+    assert output_of("settings_suggest_signalling") == ""
+    assert output_of("settings_suggest_signalling", "can=read", "require-token=") == ""
+
+
+def test_suggested_command_adds_signalling_and_keeps_the_rest(tmp_path: Path) -> None:
+    present = ["read", "register:browser/*", "send:it's/$HOME;{a,b}"]
+    (tmp_path / "register:browser").mkdir()
+    (tmp_path / "register:browser/file").touch()  # which an unquoted pattern would match
+    hint = output_of("settings_suggest_signalling", *(f"can={each}" for each in present))
+    words = run("bash", "-c", f'sudo() {{ printf "%s\\n" "$@"; }}; {hint.splitlines()[-1]}',
+                cwd=tmp_path).split()  # fmt: skip
+    assert words[:3] == ["aurora", "public", "up"] and set(words[3::2]) == {"--can"}
+    assert words[4::2] == [*present, "signalling"]
 
 
 def test_contradicting_token_options_are_rejected() -> None:

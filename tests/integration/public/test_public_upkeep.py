@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import json
+import re
 import shutil
 import socket
 import ssl
@@ -147,6 +148,14 @@ def test_monitor_follows_the_node_and_the_relay(lab: Lab, host: PublicHost) -> N
     host.sh("systemctl start aurora-turn")
     wait_for_monitor(lab, 200)
     host.sh("systemctl stop aurora-public.timer")
+
+
+def test_signalling_is_granted_only_by_the_command_that_up_prints(lab: Lab,
+                                                                  host: PublicHost) -> None:
+    (command,) = re.findall("sudo aurora public up --can .*", host.public("up"))
+    assert lab.status("/peerjs/id") == 403
+    assert "--can signalling" not in host.sh(f"{command}; systemctl stop aurora-public.timer")
+    assert lab.status("/peerjs/id") == lab.status("/v1/peers") == 200
 
 
 def test_site_follows_its_address_only_to_this_host(lab: Lab, host: PublicHost) -> None:
