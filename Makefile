@@ -131,10 +131,12 @@ $(BUILD)/commit: FORCE | packages
 # Files that are embedded in the node, as URL=FILE. The generated source contains an ETag for each,
 # so it changes whenever one of them does, which triggers a rebuild.
 SERVED := $(wildcard $(foreach f,*.js *.d.ts *.wasm pages/*,clients/web/$(f)))
-ENTRY  := clients/web/aurora.js
-BUNDLE := $(BUILD)/aurora.bundle.js
-EMBED  := $(foreach f,$(filter-out $(ENTRY),$(SERVED)),/$(f)=$(f)) \
-    /$(ENTRY)=$$([ -e $(BUNDLE) ] && echo $(BUNDLE) || echo $(ENTRY)) \
+ENTRIES := clients/web/aurora.js clients/web/aurora_room.js
+bundle_of = $(patsubst clients/web/%.js,$(BUILD)/%.bundle.js,$(1))
+BUNDLES := $(call bundle_of,$(ENTRIES))
+EMBED  := $(foreach f,$(filter-out $(ENTRIES),$(SERVED)),/$(f)=$(f)) \
+    $(foreach f,$(ENTRIES),\
+        /$(f)=$$(b=$(call bundle_of,$(f)); [ -e $$b ] && echo $$b || echo $(f))) \
     /sim=$(BUILD)/sim.html /=$(BUILD)/console.html
 $(BUILD)/libaurora-node.a: $(BUILD)/node/pages_data.o
 $(BUILD)/node/pages_data.o: $(BUILD)/node/pages_data.c $(BUILD)/flags | packages
@@ -147,10 +149,11 @@ $(BUILD)/console.html: $(wildcard clients/web/console/* clients/web/pages/*) \
 	    mv $@.new $@
 # Without esbuild there is no bundle, so each build tries again.
 ESBUILD ?= esbuild
-$(BUNDLE): $(wildcard clients/web/*.js) node/daemon/app/bundle.sh NOTICE | packages
+$(BUNDLES): $(BUILD)/%.bundle.js: $(wildcard clients/web/*.js) node/daemon/app/bundle.sh NOTICE \
+    | packages
 	$(call say,BUNDLE)
-	$(Q)mkdir -p $(@D) && node/daemon/app/bundle.sh $(call quoted,$(ESBUILD)) $(ENTRY) $@
-$(BUILD)/node/pages_data.c: $(SERVED) $(BUNDLE) $(BUILD)/sim.html $(BUILD)/console.html FORCE
+	$(Q)mkdir -p $(@D) && node/daemon/app/bundle.sh $(call quoted,$(ESBUILD)) clients/web/$*.js $@
+$(BUILD)/node/pages_data.c: $(SERVED) $(BUNDLES) $(BUILD)/sim.html $(BUILD)/console.html FORCE
 	@mkdir -p $(@D); node/daemon/app/embed.sh $(@D)/packed $(EMBED) > $@.new && \
 	    { cmp -s $@.new $@ && rm $@.new || mv $@.new $@; }
 

@@ -59,13 +59,16 @@ export type AuroraErrorCode =
   | 'negotiation-failed'
   /** The other side has cancelled the transfer. */
   | 'cancelled'
+  /** The other side's library is too old for this. */
+  | 'unsupported'
   /** Rooms need WebCrypto, which a page has only with https:, or on localhost. */
   | 'insecure-context'
   /** For jobs: no peer matches. */
   | 'nobody'
   /** For jobs: all matching peers were busy until the timeout. The job was not started. */
   | 'busy'
-  /** For jobs: no answer was received. The job may have run. */
+  /** For jobs: no answer was received, and the job may have run. For rooms: a member has not
+   * confirmed the message, and may have it. */
   | 'lost'
   /** For jobs: the peer reported the error in `message`. */
   | 'failed'
@@ -86,6 +89,8 @@ export class AuroraError extends Error {
   /** The peer that failed, if known. */
   readonly peerId: string | null;
   readonly retryAfterMs: number | null;
+  /** After a room's send(): the recipients that have not confirmed the message. */
+  readonly memberIds?: string[];
 }
 
 /* --- Peers --------------------------------------------------------------------------------- */
@@ -505,29 +510,78 @@ export interface ReceiveBytesOptions {
   signal?: Browser<'AbortSignal'>;
 }
 
+export interface RoomOptions {
+  /** Up to 1 KiB of JSON for the other members, such as a nickname. */
+  metadata?: Metadata;
+  /** The largest message that this member accepts. Default 256 MiB. */
+  maxBytes?: number;
+}
+
+export type MemberChannel = PeerChannel & {
+  /** What the other member has passed as `metadata`, or an empty object. */
+  metadata: Record<string, any>;
+};
+
+/** Every event of a room is about one other member. */
+export interface MemberEvent {
+  memberId: string;
+  /** What that member has passed as `metadata`, or an empty object. */
+  metadata: Record<string, any>;
+}
+
 export interface RoomEvents {
   /** A channel to another member has opened. A new listener also gets the current members. */
-  join: { memberId: string; channel: PeerChannel };
+  join: MemberEvent & { channel: MemberChannel };
   /** That channel has closed. If the member is still in the room, it joins again with a new one. */
-  leave: { memberId: string; channel: PeerChannel };
+  leave: MemberEvent & { channel: MemberChannel };
   /**
    * A member is in the room, but no channel to it opens. The room keeps trying. Fires once, until
    * that member has joined or gone. A new listener also gets the members that are unreachable now.
    */
-  unreachable: { memberId: string; error: AuroraError };
+  unreachable: MemberEvent & { error: AuroraError };
+  /** A member has called send(). `data` is JSON or an ArrayBuffer. These wait for a listener. */
+  message: MemberEvent & { data: any; description: any };
+  /** A member shares a stream. A new listener also gets the current streams. */
+  stream: MemberEvent & { stream: Browser<'MediaStream'>; label: string };
+  /** That stream was removed, or its member's channel has closed. */
+  streamEnd: MemberEvent & { stream: Browser<'MediaStream'>; label: string };
+}
+
+export interface RoomSendOptions {
+  /** The recipients' member IDs. By default, all members. */
+  to?: string | Iterable<string>;
+  /** Up to 16 KiB of JSON about the data, such as a file's name. */
+  description?: unknown;
+  /** Gets the mean of all recipients. */
+  onProgress?: (progress: TransferProgress) => void;
+  /** Cancels the message with `aborted`. Some members may already have it. */
+  signal?: Browser<'AbortSignal'>;
 }
 
 export interface Room {
   /** This member's ID, which is random for each joinRoom(). */
   readonly memberId: string;
   /** The open channel to each other member, by its ID. */
-  readonly members: ReadonlyMap<string, PeerChannel>;
+  readonly members: ReadonlyMap<string, MemberChannel>;
   /** Returns a function that removes the listener. */
   on<Name extends keyof RoomEvents>(name: Name,
                                     listener: (event: RoomEvents[Name]) => unknown): () => void;
   off<Name extends keyof RoomEvents>(name: Name,
                                      listener?: (event: RoomEvents[Name]) => unknown): void;
-  /** Resolves when sent data has arrived, and all channels have closed. */
+  /**
+   * Sends JSON, or bytes of any size, to the members that have joined, including those that were
+   * lost in the last minute. Resolves with their IDs once all have it. Otherwise, it rejects, and
+   * the error's `memberIds` names the others. Messages of up to 32 KiB keep their order.
+   */
+  send(data: unknown, options?: RoomSendOptions): Promise<string[]>;
+  /** Shares a stream's tracks with present and later members, which get `stream`. */
+  addStream(stream: Browser<'MediaStream'>, label?: string): void;
+  /** Stops sharing a stream, without stopping its tracks. The members get `streamEnd`. */
+  removeStream(stream: Browser<'MediaStream'>): void;
+  /** Replaces a shared track, also in its stream, for example to switch cameras. */
+  replaceTrack(oldTrack: Browser<'MediaStreamTrack'>,
+               newTrack: Browser<'MediaStreamTrack'>): Promise<void>;
+  /** Resolves when sent data has arrived, and all channels have closed. Cancels large messages. */
   leave(): Promise<void>;
 }
 
@@ -754,7 +808,7 @@ export class DiscoveryClient extends Emitter<ClientEvents> {
    * Joins the room with this secret name, and keeps one channel to each other member. Anybody who
    * knows or guesses the name can join, so use `crypto.randomUUID()`. Registers no peer.
    */
-  joinRoom(name: string): Promise<Room>;
+  joinRoom(name: string, options?: RoomOptions): Promise<Room>;
   /**
    * Closes the client and all its connections, and removes the peer. If other programs or tabs
    * share the peer, only the last one to close removes it. Resolves when the peer has been removed,

@@ -44,6 +44,11 @@ const CHANNEL_LIMITS = /** @type {const} */ (['maxRetransmits', 'maxPacketLifeTi
  * @property {() => Promise<any>} fetchServers
  * @property {(result: Result) => unknown} [onResult]
  *
+ * @typedef {object} Pacing replaces the limit on unfinished calls
+ * @property {number} setupsMax counts pending connect()s too
+ * @property {number} staleMs
+ * @property {() => void} onUpdate called when the number of setups may have fallen
+ *
  * @typedef {object} Request a pending connect()
  * @property {string} peerId
  * @property {ConnectOptions} options
@@ -105,8 +110,9 @@ export class Calls {
    * @param {Omit<import('./negotiation.js').Environment, 'servers'> & {hasWebRtc?: () => boolean,
    *   accepts: (peerId: string) => boolean, onChannel: (event: {peerId: string, channel: Channel,
    *   connection: RTCPeerConnection}) => void,
-   *   onIncomingFailure?: (peerId: string, error: AuroraError) => void}
-   *   & Pick<Platform, 'onResult'>} options
+   *   onIncomingFailure?: (peerId: string, error: AuroraError) => void,
+   *   pacing?: Pacing} & Pick<Platform, 'onResult'>
+   *   & import('./message_link.js').LinkListeners} options
    */
   constructor(options) {
     const servers = new IceServers(options.transport.fetchServers, options.timers);
@@ -170,6 +176,7 @@ export class Calls {
         } catch (error) { /* the browser has rejected the label, or has no channel left */
           request.settle(error);
         }
+      this.#environment.pacing?.onUpdate();
     });
   }
 
@@ -195,6 +202,7 @@ export class Calls {
           this.#requests.delete(request);
           request.timers.close();
           forgetSignal();
+          this.#scheduleUpdate();
           this.#report(request, result, startedAt);
           if (!(result instanceof Error)) return resolve(result);
           this.#release(request, result);
@@ -328,16 +336,29 @@ export class Calls {
     this.#scheduleUpdate();
   }
 
+  /** How many calls are being set up, or wait for that. */
+  get setupCount() {
+    return this.#unfinished.size + this.#requests.size;
+  }
+
   #startQueuedCalls() {
-    const unfinished = [...this.#unfinished];
-    const queued = unfinished.filter(([call]) => call.negotiation.state === 'queued');
-    const stale = unfinished.filter(([, timers]) => !timers.has('stale'))
-      .filter(([call]) => call.negotiation.state !== 'queued');
-    let freeCount = UNFINISHED_MAX - (unfinished.length - queued.length);
-    for (const [call, timers] of queued.slice(0, freeCount + stale.length)) {
-      if (freeCount-- <= 0) stale.shift()?.[0].negotiation.abandon(END_UNKNOWN_SESSION);
-      timers.set('stale', STALE_MS, () => this.#scheduleUpdate());
-      call.negotiation.start();
+    const { pacing } = this.#environment, unfinished = [...this.#unfinished];
+    const limit = pacing ? pacing.setupsMax - this.#requests.size : UNFINISHED_MAX;
+    let started = unfinished.filter(([call]) => call.negotiation.state !== 'queued');
+    for (const entry of unfinished) {
+      const [{ negotiation }, timers] = entry;
+      if (negotiation.state !== 'queued') continue;
+      if (started.length >= limit) {
+        /* A caller's session with more relays must not wait behind the one that it has given up. */
+        const replaced = started.find(([call]) => call.negotiation.peerId === negotiation.peerId)
+          ?? started.find(([, itsTimers]) => !itsTimers.has('stale'));
+        if (!replaced) continue;
+        replaced[0].negotiation.abandon(END_UNKNOWN_SESSION);
+        started = started.filter((other) => other !== replaced);
+      }
+      started.push(entry);
+      timers.set('stale', pacing?.staleMs ?? STALE_MS, () => this.#scheduleUpdate());
+      negotiation.start();
     }
   }
 

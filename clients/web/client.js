@@ -11,7 +11,7 @@ import { Inbox } from './inbox.js';
 import { whenPageIsCached } from './page.js';
 import { checkNames } from './query.js';
 import { Receiver } from './receiving.js';
-import { Rooms } from './rooms.js';
+import { Rooms, parseRoomOptions } from './rooms.js';
 import { clearTimer, msOf, onAbort, setTimer, systemTimers, whenOnline, within }
   from './timers.js';
 import { Working } from './working.js';
@@ -37,7 +37,7 @@ export class DiscoveryClient extends Working {
     onResult: (result) =>
       this.#reportsCalls && reportCall(this.socket ?? this.nodes.ofGroups, result),
   };
-  #rooms = new Rooms(this, this.#platform);
+  #rooms = new Rooms(this.subscriptions, this.#platform);
   #calls = new Calls({
     ...this.#platform,
     transport: {
@@ -56,12 +56,12 @@ export class DiscoveryClient extends Working {
   #lastToken;
   #forget = whenOnline(() => {
     this.#calls.onNetworkChange();
-    for (const room of this.#rooms.all) room.onNetworkChange();
+    this.#rooms.onNetworkChange();
   });
   /* This hook is older than those of the sockets, so the other peers can still be notified. */
   #forgetPage = whenPageIsCached(() => {
     this.#calls.abort();
-    for (const room of this.#rooms.all) room.onPageCached();
+    this.#rooms.onPageCached();
   });
 
   constructor(given) {
@@ -251,8 +251,8 @@ export class DiscoveryClient extends Working {
     return this.#calls.connect(peerId, options, performance.now() - startedAt);
   }
 
-  async joinRoom(name) {
+  async joinRoom(name, options) {
     if (!hasWebRtc()) throw new AuroraError('no-webrtc', 'RTCPeerConnection is not available');
-    return this.#rooms.join(name);
+    return this.#rooms.join(name, parseRoomOptions(name, options));
   }
 }

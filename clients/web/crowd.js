@@ -9,7 +9,7 @@ import { invalid } from './error.js';
  * time to respond. */
 export const QUIET_MS = 2000;
 /* With longer intervals, the node would send pings of its own. */
-const KEEPALIVE_MAX_MS = 15000;
+export const KEEPALIVE_MAX_MS = 15000;
 /* Up to the limit that the pages set, a node gets 125 heartbeats a second. */
 const KEEPALIVE_MS_PER_PAGE = 8;
 /* About the CPU time that a small server needs for a TLS handshake and a registration. */

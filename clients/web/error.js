@@ -67,3 +67,7 @@ export function invalid(field, what) {
 export function faultOf(endpoint, code, what, more) {
   return new AuroraError(code, `${endpoint}: ${what}`, { ...more, endpoint });
 }
+
+/** @param {string} peerId */
+export const droppedError = (peerId) =>
+  new AuroraError('unavailable', `${peerId} has dropped the connection`);

@@ -4,14 +4,13 @@ import { maxKeepaliveOf } from './crowd.js';
 import { AuroraError, faultOf, invalid } from './error.js';
 import { Emitter } from './events.js';
 import { hexOf } from './identity.js';
-import { Nodes, RETRY_MAX_MS } from './nodes.js';
+import { DEADLINE_MS, Nodes, RETRY_MAX_MS } from './nodes.js';
 import { checkNames, filterOf, queryOf, strings, warnOfNames } from './query.js';
 import { TIMEOUT_MS, request } from './request.js';
 import { clearTimer, msOf, setDeadline, setIdleTimer, within } from './timers.js';
 import { PeerWatch } from './watch.js';
 
 const LOCAL_NODE = 'http://127.0.0.1:4780';
-const DEADLINE_MS = 15000;
 const LIMIT_MAX = 100000; /* the default of 10,000 could leave out all healthy peers */
 const SAMPLE_MAX = 1000;
 const SEARCH_MS = 2000; /* how long other nodes may take to return a complete list */

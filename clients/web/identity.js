@@ -3,8 +3,11 @@
  *
  * The private key is not extractable: scripts in the page can sign with it, but cannot copy it.
  * IndexedDB stores the CryptoKey object, not the key's bytes. */
+import { hexOf } from './encoding.js';
 import { AuroraError } from './error.js';
 import { webCrypto } from './host.js';
+
+export { hexOf };
 
 const DATABASE = 'aurora-p2p';
 const STORE = 'identities';
@@ -54,11 +57,6 @@ async function keysOf(name) {
 }
 
 /* --- Identities ------------------------------------------------------------------------------ */
-
-/** @param {Uint8Array} bytes */
-export function hexOf(bytes) {
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
-}
 
 /** A key pair, and the peer id derived from it: see aurora.d.ts. */
 export class Identity {

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 /* negotiation.js - the state machine that sets up one RTCPeerConnection, and keeps it working */
-import { compress, decompress, supportedCompression } from './compression.js';
-import { AuroraError, isNodeFault } from './error.js';
-import { END_CLOSED, END_NEGOTIATION_FAILED, END_NO_PATH, END_UNKNOWN_SESSION, resolveExtensionIds,
-         summarize, winsCollision, withCheckPriority, withRole } from './signals.js';
+import { compress, decompress } from './compression.js';
+import { AuroraError, droppedError, isNodeFault } from './error.js';
+import { END_CLOSED, END_NEGOTIATION_FAILED, END_NO_PATH, END_UNKNOWN_SESSION, announcement,
+         resolveExtensionIds, summarize, winsCollision, withCheckPriority, withRole }
+  from './signals.js';
 import { NamedTimers } from './timers.js';
 import { directionsOf, isLarge, isRefusal, recordStreams, reportTrackError } from './tracks.js';
 
@@ -51,10 +52,6 @@ const TRACKS_POLL_MS = 1000;
  *   relays: import('./signals.js').Relays}} SessionOptions
  */
 
-/** @param {string} peerId */
-export const droppedError = (peerId) =>
-  new AuroraError('unavailable', `${peerId} has dropped the connection`);
-
 /**
  *     queued --> connecting --> connected <--> interrupted        any state --> ended
  *
@@ -87,6 +84,8 @@ export class Negotiation {
   remoteDescription = null;
   /** False for clients before 1.10.0, which also repeat nothing. */
   peerSendsRounds = false;
+  /** What the other side has announced. @type {unknown[]} */
+  peerFeatures = [];
   /** Why the session has ended. @type {AuroraError | null} */
   error = null;
   /** True if it has ended because one side has dropped it, so that a new one may well work. */
@@ -189,6 +188,7 @@ export class Negotiation {
       return;
     }
     if (compression) this.#peerDecompresses = true;
+    this.peerFeatures = signal.features ?? this.peerFeatures;
     this.#queued.add(signal);
     this.#onQueued?.();
     this.#enqueue(async () => {
@@ -205,7 +205,7 @@ export class Negotiation {
     const { session, relays } = this, round = this.#completedRounds + 1;
     if (round === 1) {
       await this.#describe((description) => {
-        this.#offer = { session, description, round, relays, compression: supportedCompression() };
+        this.#offer = { session, description, round, relays, ...announcement() };
         this.repeat();
       });
       return;
@@ -303,7 +303,7 @@ export class Negotiation {
     /** @param {Description} description */
     const send = (description) => {
       this.#answer = { session: this.session, description, round };
-      if (round === 1) this.#answer.compression = supportedCompression();
+      if (round === 1) Object.assign(this.#answer, announcement());
       this.#completeRound(restarts);
       this.#transmit([this.#answer]);
     };

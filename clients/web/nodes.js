@@ -17,6 +17,8 @@ import { isPage, onAbort, pause, setIdleTimer, withinResponsive } from './timers
 
 /** Maximum number of endpoints. Each one that is down costs a timeout whenever all are tried. */
 export const ENDPOINTS_MAX = 16;
+/** Default time for a request to all nodes together. */
+export const DEADLINE_MS = 15000;
 /* How long to wait for one node's WebSocket, before trying the next node as well. */
 const SOCKET_TIMEOUT_MS = 3000;
 /* Total timeout for opening a WebSocket to any node. Must be shorter than a lease, because no

@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 /* room.js - one member of a room, which keeps one channel to each other member
  *
- * docs/reference/webrtc.md, "Room protocol", describes the messages. */
+ * docs/reference/rooms.md, "Room protocol", describes the messages. */
 import { Calls, parseConnectOptions } from './calls.js';
+import { encodeText } from './encoding.js';
 import { AuroraError, isNodeFault } from './error.js';
 import { Emitter, reported } from './events.js';
+import { links } from './message_link.js';
+import { RoomMessages, remember } from './room_messages.js';
+import { RoomStreams } from './room_streams.js';
 import { END_UNKNOWN_SESSION } from './signals.js';
 import { NamedTimers } from './timers.js';
 
@@ -24,14 +28,27 @@ const UNREACHABLE_MS = 35000;
 const GOODBYE_MS = 250;
 /* A member that leaves or reloads causes these, so they deserve no warning or event. */
 const ORDINARY_ERRORS = ['unknown-peer', 'unavailable', 'aborted'];
+/* Each call in progress costs CPU time, and on a busy machine all would time out and start again.
+ * Incoming calls always have some room, and calls to silent members cannot take all of it. */
+const SETUPS_MAX = 8;
+const OUTGOING_MAX = 6;
+const RETRIES_MAX = 3;
+/* How long an incoming call that opens no channel keeps others waiting. */
+const STALE_MS = 15000;
+/* As for a channel's messages, in held_events.js. */
+const HELD_COUNT_MAX = 4096;
+export const METADATA_MAX_BYTES = 1024;
 
 /**
- * @typedef {import('./rtc.js').Channel} Channel
+ * @typedef {import('./rtc.js').Channel & {metadata?: object}} Channel
+ * @typedef {import('./message_link.js').MessageLink} MessageLink
+ * @typedef {{metadata?: object, maxBytes: number}} Options
  *
  * @typedef {object} Groups a member's access to the nodes
  * @property {(group: string, data: object) => Promise<number>} publish returns the subscribers
  * @property {(group: string, data: object) => void} notify publishes at once, or not at all
  * @property {() => void} unsubscribe
+ * @property {() => void} [onEnd] called when nothing needs the nodes any more
  *
  * @typedef {object} Contact another member, with or without a channel
  * @property {number} failureCount
@@ -39,6 +56,9 @@ const ORDINARY_ERRORS = ['unknown-peer', 'unavailable', 'aborted'];
  * @property {boolean} hasGreeted a hello has arrived since that began
  * @property {boolean} hasWarned
  */
+
+/** @param {Channel} channel */
+const linkOf = (channel) => /** @type {MessageLink} */ (links.get(channel.connection));
 
 /**
  * The rule: of two members, the one with the smaller ID calls, until they have a channel or the
@@ -52,6 +72,17 @@ export class Room extends Emitter {
   #contacts = new Map();
   /** The members that have been reported, and why. @type {Map<string, AuroraError>} */
   #unreachable = new Map();
+  /** The members that we are calling, and whether that is a retry. @type {Map<string, boolean>} */
+  #outgoing = new Map();
+  /** The members that we call as soon as there are fewer setups. @type {Set<string>} */
+  #waiting = new Set();
+  /** By member. @type {Map<string, object>} */
+  #metadata = new Map();
+  /** Messages that wait for a listener. @type {{event: object, size: number}[]} */
+  #held = [];
+  #heldBytes = 0;
+  #hasDropped = false;
+  #streams = new RoomStreams((name, id, fields) => this.emit(name, this.#eventOf(id, fields)));
   #helloFailureCount = 0;
   /** @type {Promise<void> | null} */
   #left = null;
@@ -60,21 +91,26 @@ export class Room extends Emitter {
   #clock;
   #timers;
   #calls;
+  #messages;
+  #options;
 
   /** @param {string} group @param {string} memberId @param {Groups} groups
-   * @param {import('./calls.js').Platform} platform */
-  constructor(group, memberId, groups, platform) {
+   * @param {import('./calls.js').Platform} platform @param {Options} [options] */
+  constructor(group, memberId, groups, platform, options = { maxBytes: Infinity }) {
     super();
+    const { metadata } = options;
     this.memberId = memberId;
     this.#group = group;
     this.#groups = groups;
     this.#clock = platform.timers;
     this.#timers = new NamedTimers(platform.timers);
+    this.#options = options;
+    this.#messages = new RoomMessages(platform.timers, options.maxBytes, this.#hold.bind(this));
     this.#calls = new Calls({
       ...platform,
       transport: {
         ownId: () => memberId,
-        send: (id, rtc) => this.#sendTo(id, { rtc }),
+        send: (id, rtc) => this.#sendTo(id, rtc.round === 1 ? { rtc, metadata } : { rtc }),
         notify: (id, rtc) => groups.notify(`${group}-${id}`, { member: memberId, rtc }),
         fetchServers: platform.fetchServers,
       },
@@ -85,20 +121,106 @@ export class Room extends Emitter {
         if (channel.label === LABEL && peerId < memberId) this.#add(peerId, channel);
       },
       onIncomingFailure: (id, error) => this.#probe(id, error),
+      pacing: { setupsMax: SETUPS_MAX, staleMs: STALE_MS, onUpdate: () => this.#callWaiting() },
+      onMessage: (link, incoming) => (incoming.header.type === 'streams' && !incoming.isLarge
+        ? incoming.read().then(({ data }) => this.#streams.onLabels(link, data), () => {})
+        : this.#messages.receive(link, incoming)),
+      onTrack: (link, streams) => this.#streams.onTrack(link, streams),
     });
   }
 
-  /** A listener for `join` or `unreachable` also gets the members that are in that state now, as
-   * the program may have awaited a camera.
+  /* --- The application's methods and events -------------------------------------------------- */
+
+  /** A listener for `join`, `unreachable` or `stream` also gets what is in that state now, as the
+   * program may have awaited a camera.
    * @param {string} name @param {(event: any, name: string) => any} listener */
   on(name, listener, isOnce = false) {
-    const [current, field] = name === 'join' ? [this.members, 'channel']
-      : [name === 'unreachable' ? this.#unreachable : [], 'error'];
-    for (const [memberId, value] of [...current]) {
-      (async () => listener({ memberId, [field]: value }, name))().catch(reported);
+    const current = name === 'join' ? [...this.members].map(([id, channel]) => [id, { channel }])
+      : name === 'unreachable' ? [...this.#unreachable].map(([id, error]) => [id, { error }])
+        : name === 'stream' ? this.#streams.current : [];
+    for (const [id, fields] of /** @type {[string, object][]} */ (current)) {
+      (async () => listener(this.#eventOf(id, fields), name))().catch(reported);
       if (isOnce) return () => {};
     }
+    if (this.#held.length > 0) this.#clock.defer(() => this.#emitHeld());
     return super.on(name, listener, isOnce);
+  }
+
+  /** @param {string} memberId @param {object} fields */
+  #eventOf(memberId, fields) {
+    const metadata = this.members.get(memberId)?.metadata ?? this.#metadata.get(memberId) ?? {};
+    return { memberId, metadata, ...fields };
+  }
+
+  /** @param {string} id @param {object} message @param {number} size */
+  #hold(id, message, size) {
+    this.#held.push({ event: this.#eventOf(id, message), size });
+    this.#heldBytes += size;
+    this.#emitHeld();
+    while (this.#held.length > HELD_COUNT_MAX || this.#heldBytes > this.#options.maxBytes) {
+      this.#takeHeld();
+      if (!this.#hasDropped)
+        console.warn('aurora: the room has no message listener; dropping the oldest messages');
+      this.#hasDropped = true;
+    }
+  }
+
+  #takeHeld() {
+    const [{ event, size }] = this.#held.splice(0, 1);
+    this.#heldBytes -= size;
+    return event;
+  }
+
+  #emitHeld() {
+    while (this.#held.length > 0 && this.hears('message', '*'))
+      this.emit('message', this.#takeHeld());
+  }
+
+  /** @param {unknown} data @param {import('./aurora.js').RoomSendOptions} [options] */
+  send(data, options = {}) {
+    return this.#messages.send(data, options);
+  }
+
+  /** @param {MediaStream} stream */
+  addStream(stream, label = '') {
+    this.#streams.add(stream, label);
+  }
+
+  /** @param {MediaStream} stream */
+  removeStream(stream) {
+    this.#streams.remove(stream);
+  }
+
+  /** @param {MediaStreamTrack} oldTrack @param {MediaStreamTrack} newTrack */
+  replaceTrack(oldTrack, newTrack) {
+    return this.#streams.replaceTrack(oldTrack, newTrack);
+  }
+
+  /** Resolves when sent data has arrived, and all channels have closed. */
+  leave() {
+    if (this.#left) return this.#left;
+    this.#timers.close();
+    this.#unreachable.clear();
+    this.#waiting.clear();
+    this.#sayGoodbye();
+    this.#groups.unsubscribe();
+    const close = () => this.#calls.close();
+    this.#left = (this.#messages.leave()?.then(close) ?? close()).then(() => {
+      for (const [id, channel] of this.members) this.#remove(id, channel);
+      this.#groups.onEnd?.();
+    });
+    for (const channel of this.members.values()) this.#streams.detach(linkOf(channel));
+    return this.#left;
+  }
+
+  /* --- Finding and calling members ----------------------------------------------------------- */
+
+  get #hello() {
+    return { hello: true, metadata: this.#options.metadata };
+  }
+
+  #sayGoodbye() {
+    this.#groups.notify(this.#group, { member: this.memberId, goodbye: true });
   }
 
   /** @param {string} id @param {object} message */
@@ -120,7 +242,7 @@ export class Room extends Emitter {
   async greet() {
     let delayMs = HELLO_MS * (0.75 + this.#clock.random() / 2);
     try {
-      await this.#groups.publish(this.#group, { member: this.memberId, hello: true });
+      await this.#groups.publish(this.#group, { member: this.memberId, ...this.#hello });
       this.#helloFailureCount = 0;
     } catch (error) {
       delayMs = this.#retryMs(this.#helloFailureCount++);
@@ -132,9 +254,13 @@ export class Room extends Emitter {
 
   /** @param {any} message from the room's group, or from our inbox @internal */
   receive(message) {
-    const { member: id, hello, rtc } = message ?? {};
+    const { member: id, hello, goodbye, metadata, rtc } = message ?? {};
     if (this.#left || typeof id !== 'string' || !MEMBER_ID.test(id) || id === this.memberId) return;
-    if (typeof rtc?.session === 'string') {
+    const text = JSON.stringify(metadata) ?? '';
+    if (text[0] === '{' && encodeText(text).length <= METADATA_MAX_BYTES)
+      remember(this.#metadata, id, JSON.parse(text));
+    if (goodbye === true) this.#messages.onGoodbye(id);
+    else if (typeof rtc?.session === 'string') {
       if (rtc.description) this.#expectChannel(id);
       if (rtc.end === END_UNKNOWN_SESSION && this.members.has(id))
         this.#timers.set(`${id} ${rtc.session}`, GOODBYE_MS, () => this.#calls.receive(id, rtc));
@@ -157,20 +283,39 @@ export class Room extends Emitter {
   async #contact(id) {
     const contact = this.#contactOf(id);
     if (contact.isBusy) return;
-    Object.assign(contact, { isBusy: true, hasGreeted: false });
     this.#timers.clear(id);
     this.#expectChannel(id);
+    const isCaller = this.memberId < id;
+    if (isCaller && !this.#takeTurn(id, !contact.hasGreeted)) return;
+    Object.assign(contact, { isBusy: true, hasGreeted: false });
     try {
-      if (this.memberId < id)
+      if (isCaller)
         this.#add(id, await this.#calls.connect(id, parseConnectOptions({ label: LABEL })));
       else {
-        await this.#sendTo(id, { hello: true });
+        await this.#sendTo(id, this.#hello);
         if (!this.members.has(id)) this.#timers.set(id, HELLO_MS, () => this.#contacts.delete(id));
       }
     } catch (error) {
       this.#onFailure(id, contact, error);
     }
     contact.isBusy = false;
+    this.#outgoing.delete(id);
+    this.#callWaiting();
+  }
+
+  /** Returns true if we may call this member now. Otherwise, it waits.
+   * @param {string} id @param {boolean} isRetry */
+  #takeTurn(id, isRetry) {
+    const mayCall = this.#calls.setupCount < SETUPS_MAX && this.#outgoing.size < OUTGOING_MAX
+      && !(isRetry && [...this.#outgoing.values()].filter(Boolean).length >= RETRIES_MAX);
+    if (mayCall) this.#outgoing.set(id, isRetry);
+    this.#waiting[mayCall ? 'delete' : 'add'](id);
+    return mayCall;
+  }
+
+  /* Each member begins with the next larger ID, so that they do not all call the same ones. */
+  #callWaiting() {
+    for (const id of [...this.#waiting].sort()) this.#contact(id);
   }
 
   /** @param {string} id @param {Contact} contact @param {AuroraError} error */
@@ -195,31 +340,27 @@ export class Room extends Emitter {
     if (this.#left) return;
     const older = this.members.get(id);
     if (older) this.#remove(id, older);
+    channel.metadata = this.#metadata.get(id) ?? {};
     this.members.set(id, channel);
     this.#clearUnreachable(id);
     this.#timers.set(id, STABLE_MS, () => this.#contacts.delete(id));
     channel.addEventListener('close', () => this.#remove(id, channel));
-    this.emit('join', { memberId: id, channel });
+    this.#messages.attach(linkOf(channel));
+    this.emit('join', this.#eventOf(id, { channel }));
+    /* A listener may have left the room. */
+    if (!this.#left) this.#streams.attach(linkOf(channel));
   }
 
   /** @param {string} id @param {Channel} channel */
   #remove(id, channel) {
     if (this.members.get(id) !== channel) return;
+    const event = this.#eventOf(id, { channel });
     this.members.delete(id);
     channel.close();
     this.#contactLater(id);
-    this.emit('leave', { memberId: id, channel });
-  }
-
-  /** Resolves when sent data has arrived, and all channels have closed. */
-  leave() {
-    if (this.#left) return this.#left;
-    this.#timers.close();
-    this.#unreachable.clear();
-    this.#groups.unsubscribe();
-    return this.#left = this.#calls.close().then(() => {
-      for (const [id, channel] of this.members) this.#remove(id, channel);
-    });
+    this.#messages.detach(id);
+    this.#streams.detach(linkOf(channel));
+    this.emit('leave', event);
   }
 
   /* --- Unreachable members ------------------------------------------------------------------- */
@@ -240,7 +381,7 @@ export class Room extends Emitter {
     const isPresent = await this.#sendTo(id, {}).then(() => true, () => false);
     if (isPresent && !this.#left && !this.members.has(id) && !this.#unreachable.has(id)) {
       this.#unreachable.set(id, error);
-      this.emit('unreachable', { memberId: id, error });
+      this.emit('unreachable', this.#eventOf(id, { error }));
     }
     if (this.#unreachable.has(id)) this.#expectChannel(id);
   }
@@ -266,11 +407,13 @@ export class Room extends Emitter {
 
   /** @param {boolean} isLast @internal */
   onPageUnloaded(isLast) {
+    this.#sayGoodbye();
     this.#calls.sayGoodbye(isLast);
   }
 
   /** @internal */
   onPageCached() {
+    this.#sayGoodbye();
     this.#calls.abort();
     for (const [id, channel] of this.members) this.#remove(id, channel);
   }

@@ -1,17 +1,34 @@
 // SPDX-License-Identifier: Apache-2.0
 /* rooms.js - the rooms of one client, and their subscriptions to groups */
+import { encodeText, hexOf } from './encoding.js';
 import { AuroraError, invalid, isNodeFault } from './error.js';
 import { webCrypto } from './host.js';
-import { hexOf } from './identity.js';
 import { whenPageIsUnloaded } from './page.js';
-import { Room } from './room.js';
+import { checkNames, metadataText } from './query.js';
+import { METADATA_MAX_BYTES, Room } from './room.js';
 import { pause } from './timers.js';
+import { maxBytesOf } from './transfer_receiver.js';
 
 const GROUP_PREFIX = 'aurora-room-';
 const MEMBER_ID_BYTES = 8;
 /* An older node's refusal does not mention rooms. */
 const REFUSAL_ADVICE =
   '; rooms need a token that allows them, and Aurora 1.10.0 or later on every node';
+
+/** @param {unknown} name @param {import('./aurora.js').RoomOptions} [given]
+ * @param {string[]} [otherNames] the options that the caller reads itself
+ * @returns {import('./room.js').Options} */
+export function parseRoomOptions(name, given, otherNames = []) {
+  if (typeof name !== 'string' || name === '')
+    throw invalid('name', 'must be a string that is not empty');
+  if (typeof given === 'string') throw invalid('options', 'must be an object');
+  const options = given ?? {};
+  checkNames(options, ['metadata', 'maxBytes', ...otherNames]);
+  const text = metadataText(options.metadata), size = encodeText(text).length;
+  if (size > METADATA_MAX_BYTES)
+    throw invalid('metadata', `must be at most ${METADATA_MAX_BYTES} bytes of JSON, not ${size}`);
+  return { metadata: text === '{}' ? undefined : JSON.parse(text), maxBytes: maxBytesOf(options) };
+}
 
 export class Rooms {
   /** The members that each subscribed group reaches. A client has one subscription to a group, but
@@ -21,41 +38,47 @@ export class Rooms {
   #client;
   #platform;
 
-  /** @param {import('./groups.js').Groups} client
+  /** @param {import('./subscriptions.js').Subscriptions} client
    * @param {import('./calls.js').Platform} platform */
   constructor(client, platform) {
     this.#client = client;
     this.#platform = platform;
+    client.on('missed', ({ group }) => {
+      for (const room of this.#subscribers.get(group) ?? []) room.onMissed();
+    });
   }
 
   /** @returns {Set<Room>} */
-  get all() {
+  get #all() {
     return new Set([...this.#subscribers.values()].flatMap((rooms) => [...rooms]));
   }
 
-  /** @param {unknown} name @returns {Promise<Room>} */
-  async join(name) {
-    if (typeof name !== 'string' || name === '')
-      throw invalid('name', 'must be a string that is not empty');
-    const crypto = await webCrypto(), client = this.#client;
-    if (!crypto.subtle)
+  /** @param {string} name @param {import('./room.js').Options} options
+   * @param {() => void} [onEnd] called when the member has left, or has failed to join
+   * @returns {Promise<Room>} */
+  async join(name, options, onEnd) {
+    const crypto = await webCrypto();
+    if (!crypto.subtle) {
+      onEnd?.();
       throw new AuroraError('insecure-context', 'rooms need a page with https:, or on localhost');
-    const bytes = new TextEncoder().encode(name.normalize('NFC'));
-    const hash = await crypto.subtle.digest('SHA-256', bytes);
+    }
+    const hash = await crypto.subtle.digest('SHA-256', encodeText(name.normalize('NFC')));
     const memberId = hexOf(crypto.getRandomValues(new Uint8Array(MEMBER_ID_BYTES)));
     const group = GROUP_PREFIX + hexOf(new Uint8Array(hash)), inbox = `${group}-${memberId}`;
     /** @type {Room} */
     const room = new Room(group, memberId, {
       publish: (to, data) => this.#publish(to, data),
-      notify: (to, data) => client.nodes.ofGroups?.ask('publish', { group: to, data })
-        .catch(() => {}),
+      notify: (to, data) => {
+        this.#client.nodes.ofGroups?.ask('publish', { group: to, data }).catch(() => {});
+        queueMicrotask(() => this.#deliver(to, data));
+      },
       unsubscribe: () => {
         forgetPage();
         for (const each of [inbox, group]) this.#unsubscribe(each, room);
       },
-    }, this.#platform);
+      onEnd,
+    }, this.#platform, options);
     const forgetPage = whenPageIsUnloaded((isLast) => room.onPageUnloaded(isLast));
-    client.on('missed', this.#onMissed);
     try {
       /* The inbox comes first, because replies to a hello go there. */
       await this.#subscribe(inbox, room);
@@ -68,6 +91,14 @@ export class Rooms {
     return room;
   }
 
+  /** Passes a group's message to our own members. @param {string} group @param {unknown} data
+   * @returns {number} their count */
+  #deliver(group, data) {
+    const own = [...this.#subscribers.get(group) ?? []];
+    for (const member of own) member.receive(data);
+    return own.length;
+  }
+
   /** Nodes do not return a message to its connection, so this delivers it to our own members.
    * @param {string} group @param {object} data @returns {Promise<number>} */
   async #publish(group, data) {
@@ -75,30 +106,21 @@ export class Rooms {
       if (error.status === 403) error.message += REFUSAL_ADVICE;
       throw error;
     });
-    const own = [...this.#subscribers.get(group) ?? []];
-    for (const member of own) member.receive(data);
-    return count + own.length;
+    return count + this.#deliver(group, data);
   }
-
-  #onMissed = (/** @type {{group: string}} */ { group }) => {
-    for (const room of this.#subscribers.get(group) ?? []) room.onMissed();
-  };
 
   /** Retries until the client's deadline, because a page may load while its node restarts.
    * @param {string} group @param {Room} room */
   async #subscribe(group, room) {
-    const { nodes, deadlineMs, closing } = this.#client, until = Date.now() + deadlineMs;
+    const { nodes } = this.#client, until = Date.now() + nodes.options.deadlineMs;
     this.#subscribers.set(group, (this.#subscribers.get(group) ?? new Set()).add(room));
-    const deliver = (/** @type {{data: unknown}} */ { data }) => {
-      for (const member of this.#subscribers.get(group) ?? []) member.receive(data);
-    };
     for (let failureCount = 1; ; failureCount++)
       try {
-        return await this.#client.join(group, deliver);
+        return await this.#client.join(group, ({ data }) => this.#deliver(group, data));
       } catch (error) {
         const delayMs = nodes.retryMs(failureCount);
         if (!isNodeFault(error) || Date.now() + delayMs > until) throw error;
-        await pause(delayMs, closing.signal);
+        await pause(delayMs, nodes.options.signal);
       }
   }
 
@@ -111,7 +133,15 @@ export class Rooms {
     this.#client.leave(group).catch(() => {});
   }
 
+  onNetworkChange() {
+    for (const room of this.#all) room.onNetworkChange();
+  }
+
+  onPageCached() {
+    for (const room of this.#all) room.onPageCached();
+  }
+
   close() {
-    return Promise.all([...this.all].map((room) => room.leave()));
+    return Promise.all([...this.#all].map((room) => room.leave()));
   }
 }

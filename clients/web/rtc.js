@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 /* rtc.js - one call: the data channels of a negotiated connection, which ends with the last one */
-import { AuroraError } from './error.js';
+import { AuroraError, droppedError } from './error.js';
 import { holdEvents } from './held_events.js';
-import { Negotiation, droppedError } from './negotiation.js';
+import { MessageLink } from './message_link.js';
+import { Negotiation } from './negotiation.js';
 import { END_CLOSED, END_UNKNOWN_SESSION } from './signals.js';
 import { NamedTimers } from './timers.js';
 import { Transfers } from './transfers.js';
@@ -51,7 +52,10 @@ export class Call {
   #holders = new Set();
   /** Null until there is a connection. @type {Transfers} */
   #transfers = /** @type {any} */ (null);
+  /** Likewise. @type {MessageLink} */
+  #link = /** @type {any} */ (null);
   #isClosing = false;
+  #environment;
   #listeners;
   #timers;
   #defer;
@@ -59,6 +63,7 @@ export class Call {
   /** @param {import('./negotiation.js').Environment} environment
    * @param {import('./negotiation.js').SessionOptions} options @param {Listeners} listeners */
   constructor(environment, options, listeners) {
+    this.#environment = environment;
     this.#listeners = listeners;
     this.#timers = new NamedTimers(environment.timers);
     this.#defer = environment.timers.defer;
@@ -76,6 +81,7 @@ export class Call {
       for (const channel of this.#channels) channel.closeReason ??= error;
       this.#channels.clear();
       this.#transfers?.end();
+      this.#link?.close();
     } else if (connection && !this.#transfers) this.#attach(connection);
     this.#listeners.onChange(this);
   }
@@ -84,18 +90,21 @@ export class Call {
    * close it. So this wraps those two methods. @param {RTCPeerConnection} connection */
   #attach(connection) {
     const { createDataChannel, close } = connection;
-    this.#transfers = new Transfers(this.negotiation, createDataChannel.bind(connection));
+    const createHidden = createDataChannel.bind(connection);
+    this.#transfers = new Transfers(this.negotiation, createHidden);
+    this.#link = new MessageLink(this.#environment, this.negotiation, createHidden);
     connection.createDataChannel = (...given) =>
       this.#track(createDataChannel.apply(connection, given));
     connection.close = () => {
       close.call(connection);
       this.negotiation.end(null, END_CLOSED);
     };
-    /* This listener comes first, so that the application's own ones get no transfer channel. */
+    /* This listener comes first, so that the application's own ones get no hidden channel. */
     connection.addEventListener('datachannel', (event) => {
       const { channel } = event;
       finishOpening(connection);
-      if (this.#transfers.accept(channel)) event.stopImmediatePropagation();
+      if (this.#transfers.accept(channel) || this.#link.accept(channel))
+        event.stopImmediatePropagation();
       else {
         this.#holdFor(channel);
         this.#track(channel, this.#listeners.onChannel);
@@ -129,6 +138,7 @@ export class Call {
       this.#listeners.onChange(this);
       onOpen?.(channel);
       this.negotiation.onChannelOpen();
+      this.#defer(this.#link.start); /* the caller gets its channel in a later microtask */
     };
     this.#channels.add(channel);
     channel.addEventListener('error', () => {

@@ -2,14 +2,16 @@
 /* signals.js - the signalling messages of WebRTC calls, and their descriptions
  *
  * docs/reference/webrtc.md, "Signalling protocol", describes them. */
-import { hexOf } from './identity.js';
+import { supportedCompression } from './compression.js';
+import { encodeText, hexOf } from './encoding.js';
 
 /**
  * @typedef {{type: 'offer' | 'answer', sdp: string, deflated?: string}} Description `deflated`
  *   replaces `sdp` on the way; see compression.js
  * @typedef {'none' | 'one' | undefined} Relays the TURN servers of a session; undefined means all
  * @typedef {{session: string, description?: Description, round?: number, relays?: Relays,
- *   compression?: string, candidate?: RTCIceCandidateInit, failed?: number, end?: string}} Signal
+ *   compression?: string, features?: unknown[], candidate?: RTCIceCandidateInit, failed?: number,
+ *   end?: string}} Signal
  */
 
 /* Reasons in `end` messages that have their own error codes. Released clients send and match these
@@ -22,6 +24,10 @@ export const END_NO_PATH = /(^|: )no network path to /;
  * Firefox encodes the interface and the component. The bits between rank the STUN servers. */
 const PEER_REFLEXIVE_PRIORITY = 110 << 24;
 const INTERFACE_BITS = 0xffe0ff;
+
+/** Returns what this client supports, as fields of its message in the first round. */
+export const announcement = () =>
+  ({ compression: supportedCompression(), features: ['messages', 'streams'] });
 
 /** Returns the well-formed fields of another peer's message.
  * @param {any} received has a session @returns {Signal} */
@@ -38,6 +44,7 @@ export function parseSignal(received) {
   return {
     session, description: isDeflated ? { type, sdp: '', deflated } : { type, sdp },
     compression: compression === 'deflate' ? compression : undefined,
+    features: Array.isArray(received.features) ? received.features : undefined,
     round: Number.isSafeInteger(round) && round > 0 ? round : undefined,
     relays: ['none', 'one'].includes(relays) ? relays : undefined,
   };
@@ -100,6 +107,6 @@ export function resolveExtensionIds(sdp, appliedSdp) {
  * bytes, so that clients in all languages agree.
  * @param {string} ownId @param {string} peerId */
 export function winsCollision(ownId, peerId) {
-  const [own, other] = [ownId, peerId].map((id) => hexOf(new TextEncoder().encode(id)));
+  const [own, other] = [ownId, peerId].map((id) => hexOf(encodeText(id)));
   return own > other;
 }

@@ -41,6 +41,13 @@ function work() {
   } catch { /* continue without a Worker, with throttled timers */ }
 }
 
+/** Ends the Worker unless a timer needs it. */
+export function stopIdleWorker() {
+  if (waiting.size > 0) return;
+  worker?.terminate();
+  worker = undefined;
+}
+
 function fire(timer) {
   clearTimer(timer);
   timer.run();

@@ -26,11 +26,11 @@ export function sendMessage(channel, message) {
   } catch { /* see above */ }
 }
 
-/** @param {any} options @param {string} ownName the option that only this end has */
-export function checkOptions(options, ownName) {
+/** @param {any} options @param {string[]} ownNames the options besides the common ones */
+export function checkOptions(options, ...ownNames) {
   if (typeof options !== 'object' || options === null)
-    throw invalid('options', `must be an object with ${ownName}, onProgress or signal`);
-  checkNames(options, [ownName, 'onProgress', 'signal']);
+    throw invalid('options', `must be an object with ${ownNames.join(', ')}, onProgress or signal`);
+  checkNames(options, [...ownNames, 'onProgress', 'signal']);
   const { onProgress, signal } = options;
   if (onProgress && typeof onProgress !== 'function')
     throw invalid('onProgress', 'must be a function');
@@ -58,6 +58,10 @@ export const cancelledError = (peerId) =>
 /** @param {string} peerId */
 export const closedError = (peerId) =>
   new AuroraError('unavailable', `${peerId}: the channel is closed`, { peerId });
+
+/** @param {string} peerId @param {string} what */
+export const unsupportedError = (peerId, what) =>
+  new AuroraError('unsupported', `${peerId} needs Aurora 1.11.0 or later for ${what}`, { peerId });
 
 /** @param {string} peerId @param {number} size @param {number} limit the receiver's */
 export function tooLargeError(peerId, size, limit) {

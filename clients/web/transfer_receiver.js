@@ -14,6 +14,12 @@ const MAX_BYTES = 256 << 20;
  *   settle: (result: Transfer | Error) => void}} Request a pending receiveBytes()
  */
 
+/** Returns the option `maxBytes`, or its default. @param {{maxBytes?: number}} options */
+export function maxBytesOf({ maxBytes = MAX_BYTES }) {
+  if (typeof maxBytes === 'number' && maxBytes >= 0) return maxBytes;
+  throw invalid('maxBytes', 'must be a number of bytes, or Infinity');
+}
+
 /** @param {number} size @returns {Uint8Array | null} */
 function allocate(size) {
   try {
@@ -36,12 +42,15 @@ export class Receiver {
   #buffer = null;
   #receivedBytes = 0;
   #peerId;
+  #onOffer;
   /** Why the other side is about to close the parent channel. @type {AuroraError | null} */
   closeReason = null;
 
-  /** @param {string} peerId */
-  constructor(peerId) {
+  /** @param {string} peerId
+   * @param {(offer: {size: number, header: unknown}) => void} [onOffer] may call receive() */
+  constructor(peerId, onOffer) {
     this.#peerId = peerId;
+    this.#onOffer = onOffer ?? (() => this.#acceptOffer());
   }
 
   /** @param {RTCDataChannel} channel the sender's transfer channel */
@@ -66,9 +75,8 @@ export class Receiver {
   receive(options) {
     return new Promise((resolve, reject) => {
       checkOptions(options, 'maxBytes');
-      const { maxBytes = MAX_BYTES, signal } = options;
-      if (typeof maxBytes !== 'number' || !(maxBytes >= 0))
-        throw invalid('maxBytes', 'must be a number of bytes, or Infinity');
+      const { signal } = options;
+      maxBytesOf(options);
       if (signal?.aborted) throw abortedError(this.#peerId);
       /** @type {Request} */
       const request = {
@@ -98,14 +106,14 @@ export class Receiver {
       this.#finish(cancelledError(this.#peerId));
     if (!isOffer) return;
     this.#offer = { id, size, description };
-    if (Number.isSafeInteger(size) && size >= 0) this.#acceptOffer();
+    if (Number.isSafeInteger(size) && size >= 0) this.#onOffer(message);
     else this.#cancel(this.#protocolError('an invalid size'));
   }
 
   #acceptOffer() {
     const [request] = this.#requests, offer = this.#offer;
     if (!request || !offer || this.#buffer) return;
-    const { id, size } = offer, { maxBytes = MAX_BYTES } = request.options;
+    const { id, size } = offer, maxBytes = maxBytesOf(request.options);
     this.#buffer = size <= maxBytes ? allocate(size) : null;
     this.#receivedBytes = 0;
     if (this.#buffer) {

@@ -20,14 +20,15 @@ const DESCRIPTION_MAX_BYTES = 16 << 10;
 /**
  * @typedef {object} Transfer
  * @property {'queued' | 'offered' | 'sending' | 'sent'} state
- * @property {{type: 'offer', id: number, size: number, description: unknown}} offer
+ * @property {{type: 'offer', id: number, size: number, description: unknown,
+ *   header?: object}} offer
  * @property {(start: number, length: number) => Promise<any>} read returns a Uint8Array
  * @property {import('./aurora.js').SendBytesOptions} options
  * @property {(error: Error | null) => void} settle
  */
 
 /** @param {any} data @returns {{size: number, read: Transfer['read']}} */
-function sourceOf(data) {
+export function sourceOf(data) {
   if (typeof Blob !== 'undefined' && data instanceof Blob)
     return { size: data.size, read: async (start, length) =>
       new Uint8Array(await data.slice(start, start + length).arrayBuffer()) };
@@ -41,7 +42,7 @@ function sourceOf(data) {
 
 /** Returns a copy, since the program may change its object while the transfer is queued.
  * @param {unknown} description */
-function copyDescription(description = null) {
+export function copyDescription(description = null) {
   let text;
   try {
     text = JSON.stringify(description);
@@ -80,8 +81,9 @@ export class Sender {
     this.#openChannel = openChannel;
   }
 
-  /** @param {unknown} data @param {Transfer['options']} options @returns {Promise<void>} */
-  send(data, options) {
+  /** @param {unknown} data @param {Transfer['options']} options
+   * @param {object} [header] for a message link @returns {Promise<void>} */
+  send(data, options, header) {
     return new Promise((resolve, reject) => {
       checkOptions(options, 'description');
       const { size, read } = sourceOf(data), description = copyDescription(options.description);
@@ -89,8 +91,8 @@ export class Sender {
       this.#channel ??= this.#open();
       /** @type {Transfer} */
       const transfer = {
-        state: 'queued', offer: { type: 'offer', id: ++this.#lastId, size, description }, read,
-        options,
+        state: 'queued', offer: { type: 'offer', id: ++this.#lastId, size, description, header },
+        read, options,
         settle: (error) => {
           forgetSignal();
           return error ? reject(error) : resolve();

@@ -3,7 +3,7 @@
  * histories, of which HISTORIES sets the number */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { GROUP, RoomWorld } from './rtc/room_world.mjs';
+import { EVENTS, GROUP, RoomWorld } from './rtc/room_world.mjs';
 import { errorWith } from './rtc/world.mjs';
 
 const SEED = Number(process.env.SEED ?? 1);
@@ -196,33 +196,42 @@ testPair('a late listener gets the current members', async ({ one, other }) => {
   assert.deepEqual(seen, [other.id]);
 });
 
-/* --- Random histories ------------------------------------------------------------------------ */
+/* --- Large rooms ----------------------------------------------------------------------------- */
 
-const EVENTS = [
-  (world) => world.present.length < 5 && world.join(),
-  (world, { room }) => world.present.length > 1 && room.leave(),
-  (world, { host }) => {
-    host.reload();
-    if (host.isUp) world.join(host);
-    else world.join();
-  },
-  (_, member, ms) => member.disconnect(ms),
-  (world, { room }) => world.pick([...room.members.values()])?.close(),
-  (_, member, ms) => {
-    member.host.sleep(ms);
-    member.disconnect(ms);
-  },
-  (_, member, ms) => {
-    member.room.onPageCached();
-    member.host.sleep(ms);
-    member.disconnect(ms);
-  },
-  (_, member, ms) => {
-    member.host.changeNetwork(ms, false);
-    member.page.post(ms + 1, () => member.room.onNetworkChange());
-    member.disconnect(ms);
-  },
-];
+/** Advances the time, and returns the most calls that one member was setting up at once. */
+async function peakSetupCount(world, ms) {
+  let peak = 0;
+  for (let passedMs = 0; passedMs < ms; passedMs += 50) {
+    await world.clock.advance(50);
+    const pages = [...world.connections]
+      .filter(({ connectionState }) => ['new', 'connecting'].includes(connectionState))
+      .map(({ page }) => page);
+    peak = Math.max(peak, ...pages.map((page) => pages.filter((other) => other === page).length));
+  }
+  return peak;
+}
+
+for (const [needsRelay, ms] of [[false, 8000], [true, 20000]])
+  test(`a member sets up at most eight calls at once (relays: ${needsRelay})`, async () => {
+    const world = Object.assign(new RoomWorld(SEED), { needsRelay });
+    for (let i = 0; i < 20; i++) world.join();
+    assert.equal(await peakSetupCount(world, ms), 8);
+    world.checkConnected();
+  });
+
+test('members that do not answer leave room for a newcomer', async () => {
+  const world = new RoomWorld(SEED), first = world.join(undefined, 1);
+  const frozen = Array.from({ length: 9 }, (_, i) => world.join(undefined, 2 + i));
+  await world.clock.advance(SOON_MS);
+  for (const { host } of frozen) host.sleep(100000); /* their inboxes keep their subscribers */
+  for (const channel of first.room.members.values()) channel.connection.close();
+  await world.clock.advance(3000);
+  const late = world.join(undefined, 99);
+  await world.clock.advance(2000);
+  assert.deepEqual([...first.room.members.keys()], [late.id]);
+});
+
+/* --- Random histories ------------------------------------------------------------------------ */
 
 test(`each pair ends with one channel (${HISTORIES} histories from seed ${SEED})`, async () => {
   for (let seed = SEED; seed < SEED + HISTORIES; seed++) {

@@ -59,7 +59,7 @@ testPair('a last goodbye follows the data, and needs no node', async (pair) => {
   world.random = () => 0; /* the packet that closes the connection is not lost */
   going.room.onPageUnloaded(true);
   going.page.isGone = true;
-  assert.equal(world.sent.length, before);
+  assert.deepEqual(world.sent.slice(before).filter(({ data }) => data.rtc), []);
   await world.clock.advance(900);
   assert.equal(channel.closeReason.code, 'unavailable');
 });

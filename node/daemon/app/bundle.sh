@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# bundle.sh - combines the JavaScript client's modules into the one file that nodes serve
+# bundle.sh - combines an entry point's modules into the one file that nodes serve
 #
 # Usage: node/daemon/app/bundle.sh ESBUILD ENTRY OUTPUT
 #
@@ -12,11 +12,14 @@ esbuild=$1 entry=$2 output=$3
 
 rm -f "$output"
 if ! command -v "$esbuild" >/dev/null; then
-    echo "warning: $esbuild is missing, so nodes will serve aurora.js as separate modules, which" \
-        "load more slowly. Install esbuild, and run make again." >&2
+    echo "warning: $esbuild is missing, so nodes will serve ${entry##*/} as separate modules," \
+        "which load more slowly. Install esbuild, and run make again." >&2
     exit 0
 fi
-"$esbuild" "$entry" --bundle --format=esm --minify --keep-names --log-level=warning >"$output.new"
+# Programs may rely on the names of aurora.js's classes and functions, which cost 2 KB.
+names=$([ "${entry##*/}" = aurora.js ] && echo true || echo false)
+"$esbuild" "$entry" --bundle --format=esm --minify --keep-names="$names" --log-level=warning \
+    >"$output.new"
 # Minifying removes the modules' licence headers.
 sed -i "1i /*! Aurora | $(grep -m 1 ^Copyright NOTICE) | SPDX-License-Identifier: Apache-2.0 */" \
     "$output.new"

@@ -28,7 +28,9 @@ from site_templates import narrow_permissions, node_settings, plain_haproxy
 from test_web_pages import Tab, wait_listed
 
 ENTRY = "/clients/web/aurora.js"
-COMPRESSED_MAX_BYTES = 47_000
+COMPRESSED_MAX_BYTES = 53_000
+ROOM_ENTRY = "/clients/web/aurora_room.js"
+ROOM_MAX_BYTES = 30_000
 REQUESTS_MAX = 5
 TIMEOUT_S = 90  # includes the start of Chromium
 ROUND_ROBIN = """defaults
@@ -88,12 +90,16 @@ def start_haproxy(stack: contextlib.ExitStack, file: Path, config: str, port: in
 
 
 @pytest.mark.skipif(not shutil.which("esbuild"), reason="without esbuild, nodes serve the sources")
-def test_only_the_entry_point_is_a_bundle_and_it_is_small(node: Node) -> None:
-    request = urllib.request.Request(node.url(ENTRY), headers={"Accept-Encoding": "gzip"})
+@pytest.mark.parametrize("entry, limit", [(ENTRY, COMPRESSED_MAX_BYTES),
+                                          (ROOM_ENTRY, ROOM_MAX_BYTES)])  # fmt: skip
+def test_only_the_entry_points_are_bundles_and_they_are_small(
+    node: Node, entry: str, limit: int
+) -> None:
+    request = urllib.request.Request(node.url(entry), headers={"Accept-Encoding": "gzip"})
     with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as response:
         compressed = response.read()
-    print(f"aurora.js: {len(compressed)} bytes compressed")
-    assert len(compressed) <= COMPRESSED_MAX_BYTES
+    print(f"{entry}: {len(compressed)} bytes compressed")
+    assert len(compressed) <= limit
     text = gzip.decompress(compressed).decode()
     assert not re.search(r"""\b(from|import)\s*\(?["'`]\.""", text)
     head = text[:300]
@@ -101,7 +107,7 @@ def test_only_the_entry_point_is_a_bundle_and_it_is_small(node: Node) -> None:
     for source in (releases.ROOT / "clients/web").glob("*.js"):
         assert (harness.BUILD / "web" / source.name).read_bytes() == source.read_bytes()
         is_source = node.get(f"/clients/web/{source.name}").content == source.read_bytes()
-        assert is_source == (source.name != "aurora.js"), source.name
+        assert is_source == (source.name not in ("aurora.js", "aurora_room.js")), source.name
 
 
 @pytest.mark.extended("needs Node.js")

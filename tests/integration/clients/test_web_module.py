@@ -113,6 +113,15 @@ def test_calls_in_simulated_time(name):
     node_tests(name)
 
 
+@pytest.mark.parametrize("name", ["room_messages", "room_streams"])
+def test_rooms_in_simulated_time(name):
+    node_tests(name)
+
+
+def test_the_module_for_rooms(cluster):
+    node_tests("room_module", cluster, 2)
+
+
 def test_changes_of_tracks_in_simulated_time():
     node_tests("tracks")
 

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import re
+import time
 from pathlib import Path
 from typing import Any
 
@@ -17,9 +18,10 @@ from harness import wait_until
 from public_lab import NAME, REQUIREMENTS, UP, public_lab
 from rtc_peers import TIMEOUT_S, Runtime
 
-pytestmark = [pytest.mark.extended("needs root and browsers", minutes=1), ONE_AT_A_TIME,
+pytestmark = [pytest.mark.extended("needs root and browsers", minutes=2), ONE_AT_A_TIME,
               *REQUIREMENTS]  # fmt: skip
 
+PAUSE_S = 45  # longer than the others wait for a network path
 FILE_NAME = "<b>notes</b> é.html"
 FILE_BYTES = "Uint8Array.from({ length: 300000 }, (_, i) => i % 251)"
 
@@ -28,10 +30,15 @@ class Visitor:
     def __init__(self, browser: Runtime, name: str, fragment: str = "") -> None:
         self.browser, self.name = browser, name
         page = manual.example("video-room").replace("discovery.example.net", NAME)
-        browser.server.pages["/room.html"] = page
+        browser.server.pages[f"/{name}.html"] = f"""{page}<script>
+            sessionStorage.clear();
+            window.prompt = () => '{name}';
+            navigator.mediaDevices.getDisplayMedia = async () =>
+              (window.shown = await navigator.mediaDevices.getUserMedia({{ video: true }}));
+            </script>"""
         browser.evaluate(f"""
             const frame = Object.assign(document.createElement('iframe'),
-                {{ id: '{name}', src: '/room.html{fragment}', width: 1100, height: 500 }});
+                {{ id: '{name}', src: '/{name}.html{fragment}', width: 1100, height: 500 }});
             await new Promise((done) => {{ document.body.appendChild(frame).onload = done; }});""")
 
     def run(self, script: str) -> Any:
@@ -55,17 +62,39 @@ class Visitor:
             && video.srcObject.getAudioTracks().length === 1)""")
         return set(self.run("return all('video[id]').map(({ id }) => id)"))
 
-    def share_file_with(self, other: Visitor) -> None:
+    def wait_for_line(self, text: str) -> None:
+        self.wait_for(f"all('li').some((item) => item.textContent === '{text}')")
+
+    def chat(self, text: str) -> None:
+        self.run(f"""page.line.value = '{text}';
+            page.line.dispatchEvent(new page.KeyboardEvent('keydown', {{ key: 'Enter' }}));""")
+
+    def choose_file(self, after_pause_ms: int = 0) -> None:
+        """A phone's page gets the picker's event as soon as it runs again."""
         self.run(f"""
-            const [picker] = all('input'), list = new page.DataTransfer();
-            list.items.add(new page.File([{FILE_BYTES}], '{FILE_NAME}'));
-            picker.files = list.files;
-            picker.dispatchEvent(new page.Event('change'));""")
-        self.wait_for(f"all('li').some((line) => line.textContent === 'Sent {FILE_NAME}')")
-        assert other.wait_for("all('a')[0]?.textContent") == FILE_NAME
-        assert other.run(f"""
-            const bytes = new Uint8Array(await (await page.fetch(all('a')[0].href)).arrayBuffer());
-            return bytes.join() === {FILE_BYTES}.join();""")
+            let last = Date.now();
+            const timer = setInterval(() => {{
+              if (-last + (last = Date.now()) < {after_pause_ms}) return;
+              clearInterval(timer);
+              const list = new page.DataTransfer();
+              list.items.add(new page.File([{FILE_BYTES}], '{FILE_NAME}'));
+              page.picker.files = list.files;
+              page.picker.dispatchEvent(new page.Event('change'));
+            }}, 100);""")
+
+    def wait_for_file(self, sender: str) -> None:
+        self.wait_for_line(f"{sender}: {FILE_NAME}")
+        assert self.run(f"""
+            const links = all('a').filter((link) => link.previousSibling.data === '{sender}: ');
+            const bytes = new Uint8Array(await (await page.fetch(links[0].href)).arrayBuffer());
+            return [links.length, bytes.join() === {FILE_BYTES}.join()];""") == [1, True]
+
+    def share_screen_with(self, other: Visitor) -> None:
+        screen = f"all('video').find((video) => video.title === `{self.name}'s screen`)"
+        self.run("page.share.click()")
+        other.wait_for(f"{screen}?.videoWidth > 0")
+        self.run("page.shown.getVideoTracks()[0].onended()")  # the browser's "Stop sharing"
+        other.wait_for(f"!{screen}")
 
 
 def test_visitors_with_the_same_link_share_video_and_files(tmp_path: Path) -> None:
@@ -84,8 +113,13 @@ def test_visitors_with_the_same_link_share_video_and_files(tmp_path: Path) -> No
             ben = Visitor(firefox, "ben", fragment)
             anna.wait_for_others(1)
             ben.wait_for_others(1)
-            anna.share_file_with(ben)
-            ben.share_file_with(anna)
+            for sender, receiver in (anna, ben), (ben, anna):
+                sender.chat("<i>hello")
+                receiver.wait_for_line(f"{sender.name}: <i>hello")
+                sender.share_screen_with(receiver)
+            ben.choose_file()
+            anna.wait_for_file("ben")
+            ben.wait_for_line(f"Sent {FILE_NAME} to 1")
             assert "browser" not in lab.request("/discover")[1]
 
             for reloading, staying in (anna, ben), (ben, anna):
@@ -94,3 +128,14 @@ def test_visitors_with_the_same_link_share_video_and_files(tmp_path: Path) -> No
                 wait_until(lambda: staying.wait_for_others(1) != before, TIMEOUT_S, "a new ID")
                 reloading.wait_for_others(1)
             assert stranger.run("return all('video[id], li').length") == 0
+
+        anna.choose_file(after_pause_ms=PAUSE_S * 900)
+        chromium.freeze()
+        resume_at = time.monotonic() + PAUSE_S
+        ben.wait_for_others(0)
+        wait_until(lambda: time.monotonic() > resume_at, TIMEOUT_S, "the pause is over")
+        chromium.thaw()
+        with larger_cpu_share(chromium.process.pid, firefox.process.pid):
+            ben.wait_for_file("anna")
+            ben.wait_for_others(1)
+            anna.wait_for_others(1)

@@ -13,6 +13,7 @@ import { TICK_MS } from './clock.mjs';
 const DISCONNECTED_MS = 5000;
 const FAILED_MS = 15000;
 const FIREFOX_GRACE_MS = 5000;
+const MESSAGE_MAX_BYTES = 65536;
 
 const valuesOf = (sdp, prefix) => sdp.split('\r\n').filter((line) => line.startsWith(prefix))
   .map((line) => line.slice(prefix.length));
@@ -97,9 +98,14 @@ class MockChannel extends Target {
 
   send(data) {
     check(this.readyState === 'open', 'the channel is not open');
+    check(typeof data === 'string' || data.length <= MESSAGE_MAX_BYTES, 'the message is too large');
     this.bufferedAmount += data.length;
+    this.owner.peakBufferedBytes = Math.max(this.owner.peakBufferedBytes, this.bufferedAmount);
     this.owner.packets.push((other) => {
+      const threshold = this.bufferedAmountLowThreshold, wasAbove = this.bufferedAmount > threshold;
       this.bufferedAmount -= data.length;
+      if (wasAbove && this.bufferedAmount <= threshold)
+        this.owner.post(() => this.fire('bufferedamountlow'));
       other.post(() => {
         this.twin.arrived.push(data);
         this.twin.fire('message', { data });
@@ -135,8 +141,8 @@ class MockChannel extends Target {
     this.isAnnounced = true;
     this.open(this.owner.page.host.opensLate ? 10 * TICK_MS : 0);
     this.owner.packets.push((other) => {
-      this.twin = new MockChannel(other, this.label,
-                                  { twin: this, readyState: 'open', isAnnounced: true });
+      this.twin = new MockChannel(other, this.label, { twin: this, protocol: this.protocol,
+                                                       readyState: 'open', isAnnounced: true });
       other.post(() => other.fire('datachannel', { channel: this.twin }));
     });
   }
@@ -159,6 +165,8 @@ export class MockConnection extends Target {
   remoteDescription = null;
   channels = [];
   packets = [];
+  peakBufferedBytes = 0;
+  senders = [];
   relays = new Set(); /* every TURN URL on which this connection has an allocation */
   #id;
   #servers;
@@ -214,11 +222,14 @@ export class MockConnection extends Target {
     return channel;
   }
 
-  addTransceiver(kind) {
-    const mid = this.world.nextId(), section = `${kind} ${mid}`;
+  addTransceiver(track, { streams = [] } = {}) {
+    const mid = this.world.nextId();
+    const section = [track.kind ?? track, mid, ...streams.map(({ id }) => id)].join(' ');
+    const sender = { section, track, replaceTrack: async (next) => { sender.track = next; } };
     this.#sending.add(section);
     this.#addSection(section);
-    return { mid, sender: { section } };
+    this.senders.push(sender);
+    return { mid, sender };
   }
 
   /* A track's section has one sender, and is never reused. Its `mid` is the received track's ID. */
@@ -226,8 +237,9 @@ export class MockConnection extends Target {
     return this.addTransceiver(kind).sender;
   }
 
-  removeTrack({ section }) {
-    this.#sending.delete(section);
+  removeTrack(sender) {
+    sender.track = null;
+    this.#sending.delete(sender.section);
     this.#reportNeed();
   }
 
@@ -361,8 +373,9 @@ export class MockConnection extends Target {
   }
 
   #receiveTrack(section) {
-    const [kind, mid] = section.split(' '), track = { id: mid, kind, readyState: 'live' };
-    this.#received.set(section, { track, transceiver: { mid }, streams: [] });
+    const [kind, mid, ...streamIds] = section.split(' ');
+    const track = { id: mid, kind, readyState: 'live' }, streams = streamIds.map((id) => ({ id }));
+    this.#received.set(section, { track, transceiver: { mid }, streams });
     this.fire('track', this.#received.get(section));
   }
 

@@ -14,18 +14,25 @@ class Member {
   seen = new Map();
   events = [];
   results = [];
+  /** The `message` events, and those about streams with their names. */
+  received = [];
+  streamEvents = [];
 
-  constructor(world, host, id) {
+  constructor(world, host, id, options) {
     Object.assign(this, { world, host, id, page: host.page });
     const { timers, createConnection, transport: { fetchServers } } = this.page.options;
     this.room = new Room(GROUP, id, {
       publish: (group, data) => world.publish(this, group, data),
       notify: (group, data) => world.publish(this, group, data).catch(() => {}),
       unsubscribe: () => { this.hasLeft = true; },
-    }, { timers, createConnection, fetchServers, onResult: (one) => this.results.push(one) });
-    this.room.on('*', ({ memberId, channel }, name) => {
+    }, { timers, createConnection, fetchServers, onResult: (one) => this.results.push(one) },
+    { maxBytes: Infinity, ...options });
+    this.stopListening = this.room.on('*', (event, name) => {
+      const { memberId, channel } = event;
       world.log(id, name, memberId);
-      if (name === 'unreachable') return;
+      if (name === 'message') this.received.push({ ...event, isMember: this.seen.has(memberId) });
+      if (name.startsWith('stream')) this.streamEvents.push({ name, ...event });
+      if (!channel) return;
       const isInOrder = this.seen.has(memberId) === (name === 'leave');
       this.events.push({ name, memberId, isInOrder });
       if (name === 'join') this.seen.set(memberId, channel);
@@ -56,10 +63,12 @@ export class RoomWorld extends World {
   members = [];
   /** While this is set, messages pass only between members for which it has the same result. */
   sideOf = null;
+  /** Returns a message as its recipients get it. */
+  rewrite = (data) => data;
 
   /** `id` is a number, or random by default. */
-  join(host = this.add(this.nextId()), id = Math.floor(this.random() * 2 ** 48)) {
-    this.members.push(new Member(this, host, id.toString(16).padStart(16, '0')));
+  join(host = this.add(this.nextId()), id = Math.floor(this.random() * 2 ** 48), options = {}) {
+    this.members.push(new Member(this, host, id.toString(16).padStart(16, '0'), options));
     return this.members.at(-1);
   }
 
@@ -68,7 +77,7 @@ export class RoomWorld extends World {
   }
 
   publish(sender, group, data) {
-    const { page, host } = sender, text = JSON.stringify(data);
+    const { page, host } = sender, text = JSON.stringify(this.rewrite(data, sender));
     this.sent.push({ from: sender.id, group, data, at: this.clock.now });
     if (!host.isUp || !sender.isSubscribed) return page.respond(3000, errorWith('unreachable'));
     const fault = this.faultOf(data, sender.id);
@@ -97,8 +106,35 @@ export class RoomWorld extends World {
       }
       const channels = [...this.connections].filter((connection) => connection.page === page)
         .flatMap((connection) => connection.channels);
-      const open = channels.filter(({ readyState }) => readyState === 'open');
+      const open = channels.filter((one) => one.readyState === 'open' && !one.protocol);
       assert.equal(open.length, others.length);
     }
   }
 }
+
+/** What may happen to a member in a history, for some milliseconds. */
+export const EVENTS = [
+  (world) => world.present.length < 5 && world.join(),
+  (world, { room }) => world.present.length > 1 && room.leave(),
+  (world, { host }) => {
+    host.reload();
+    if (host.isUp) world.join(host);
+    else world.join();
+  },
+  (_, member, ms) => member.disconnect(ms),
+  (world, { room }) => world.pick([...room.members.values()])?.close(),
+  (_, member, ms) => {
+    member.host.sleep(ms);
+    member.disconnect(ms);
+  },
+  (_, member, ms) => {
+    member.room.onPageCached();
+    member.host.sleep(ms);
+    member.disconnect(ms);
+  },
+  (_, member, ms) => {
+    member.host.changeNetwork(ms, false);
+    member.page.post(ms + 1, () => member.room.onNetworkChange());
+    member.disconnect(ms);
+  },
+];

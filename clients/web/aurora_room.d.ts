@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+/* aurora_room.d.ts - types and documentation of the module for rooms */
+import type { Room, RoomOptions } from './aurora.js';
+
+export { AuroraError } from './aurora.js';
+export type { MemberChannel, PeerChannel, Room, RoomEvents, RoomOptions, RoomSendOptions }
+  from './aurora.js';
+
+export interface JoinRoomOptions extends RoomOptions {
+  /** An access token. Visitors of a public site usually need none. */
+  apiKey?: string;
+}
+
+/**
+ * Joins the room with this secret name, and keeps one channel to each other member. Anybody who
+ * knows or guesses the name can join, so use `crypto.randomUUID()`.
+ * @param site the URL of a public site or a node, or several
+ */
+export function joinRoom(site: string | string[], name: string,
+                         options?: JoinRoomOptions): Promise<Room>;

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+/* aurora_room.js - the entry point for programs that need only rooms */
+import { reportCall } from './call_reports.js';
+import { KEEPALIVE_MAX_MS } from './crowd.js';
+import { AuroraError } from './error.js';
+import { DEADLINE_MS, Nodes } from './nodes.js';
+import { whenPageIsCached } from './page.js';
+import { TIMEOUT_MS } from './request.js';
+import { Rooms, parseRoomOptions } from './rooms.js';
+import { Subscriptions } from './subscriptions.js';
+import { stopIdleWorker, systemTimers, whenOnline } from './timers.js';
+
+export { AuroraError };
+
+/** See aurora_room.d.ts.
+ * @param {string | string[]} site @param {string} name
+ * @param {import('./aurora_room.js').JoinRoomOptions} [given] */
+export async function joinRoom(site, name, given) {
+  const options = parseRoomOptions(name, given, ['apiKey']);
+  if (!globalThis.RTCPeerConnection)
+    throw new AuroraError('no-webrtc', 'RTCPeerConnection is not available');
+  const closing = new AbortController();
+  const nodes = new Nodes(site, /** @type {any} */ ({
+    timeoutMs: TIMEOUT_MS, deadlineMs: DEADLINE_MS, apiKey: given?.apiKey, signal: closing.signal,
+    maxKeepaliveMs: KEEPALIVE_MAX_MS,
+  }));
+  const subscriptions = new Subscriptions(nodes);
+  const rooms = new Rooms(subscriptions, {
+    timers: systemTimers,
+    createConnection: (configuration) => new RTCPeerConnection(configuration),
+    fetchServers: () => subscriptions.request('ice', {}),
+    onResult: (result) => reportCall(nodes.ofGroups, result),
+  });
+  /* The page's hook is older than that of the WebSocket, so the others can still be notified. */
+  const hooks = [whenPageIsCached(() => rooms.onPageCached()),
+                 whenOnline(() => rooms.onNetworkChange())];
+  return rooms.join(name, options, () => {
+    for (const remove of hooks) remove();
+    closing.abort();
+    nodes.close();
+    systemTimers.defer(stopIdleWorker);
+  });
+}

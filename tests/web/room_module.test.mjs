@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+/* room_module.test.mjs - tests joinRoom() of aurora_room.js with real nodes, and no other member */
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { test } from 'node:test';
+import { promisify } from 'node:util';
+import { create, endpoints, nodes, order, packageUrl, someId, until } from './support.mjs';
+
+const moduleUrl = new URL('aurora_room.js', packageUrl);
+const { AuroraError, joinRoom } = await import(moduleUrl);
+const groupOf = (name) => `aurora-room-${createHash('sha256').update(name).digest('hex')}`;
+
+test('a program without WebRTC gets an error', () =>
+  assert.rejects(joinRoom(endpoints, 'name'), (error) =>
+    error instanceof AuroraError && error.code === 'no-webrtc'));
+
+test('both ways to join refuse bad options', async () => {
+  globalThis.RTCPeerConnection = class {};
+  const client = await create();
+  for (const join of [joinRoom.bind(null, endpoints), client.joinRoom.bind(client)]) {
+    await assert.rejects(join(''), { code: 'invalid', field: 'name' });
+    for (const [options, field] of [
+      [{ nickname: 'x' }, 'nickname'], ['secret', 'options'], [{ metadata: 'x' }, 'metadata'],
+      [{ metadata: { name: 'é'.repeat(507) } }, 'metadata'], [{ maxBytes: '1' }, 'maxBytes'],
+    ]) await assert.rejects(join('name', options), { code: 'invalid', field });
+    await (await join('name', { metadata: { name: `${'é'.repeat(506)}x` } })).leave();
+  }
+  await assert.rejects(client.joinRoom('name', { apiKey: 'x' }), { field: 'apiKey' });
+  await assert.rejects(joinRoom('ftp://x', 'name'), { field: 'endpoint' });
+  await Promise.all(['one', 'two'].map(client.joinRoom, client));
+  await client.close();
+});
+
+test('a program exits after it has left, or has failed to join', async () => {
+  const script = `
+    globalThis.RTCPeerConnection = class {};
+    const { joinRoom } = await import('${moduleUrl}');
+    await (await joinRoom('${endpoints[0]}', 'name')).leave();
+    await joinRoom('${endpoints[0]}/wrong', 'name').catch((error) => console.log(error.name));`;
+  const { stdout } = await promisify(execFile)(
+    process.execPath, ['--input-type=module', '-e', script], { timeout: 60000 });
+  assert.equal(stdout, 'AuroraError\n');
+});
+
+test('a member greets again through another node, and says goodbye', async () => {
+  const name = someId('room'), seen = [], observer = await create({ endpoints: [nodes.n1] });
+  await observer.join(groupOf(name), ({ data }) => seen.push(data));
+  const room = await joinRoom([nodes.n0, nodes.n1], name, { metadata: { name: 'anna' } });
+  await order('n0', 'kill');
+  seen.length = 0;
+  await until(() => observer.publish(`${groupOf(name)}-${room.memberId}`, {}).catch(() => 0)
+    .then((count) => count > 0 && seen.length > 0), 'the member is back', 30000);
+  assert.deepEqual(seen[0], { member: room.memberId, hello: true, metadata: { name: 'anna' } });
+  await room.leave();
+  await until(() => seen.at(-1).goodbye, 'the goodbye arrives', 30000);
+  await observer.close();
+});
