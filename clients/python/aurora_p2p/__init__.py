@@ -29,6 +29,7 @@ from .identity import Identity
 from .peer import PeerInfo
 from .receiving import AsyncReceivedMessage, ReceivedMessage
 from .room import Room
+from .room_receiver import RoomMessage
 from .transfer_messages import Progress, Transfer
 from .version import __version__
 from .watch import PeerEvent, Watch
@@ -58,6 +59,7 @@ __all__ = [
     "ReceivedMessage",
     "Response",
     "Room",
+    "RoomMessage",
     "Transfer",
     "Watch",
     "__version__",

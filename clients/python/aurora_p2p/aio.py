@@ -28,8 +28,9 @@ from .life import State
 from .loop import aside, awaited, closed_on_error, like, part_of
 from .peer import PeerInfo
 from .receiving import AsyncReceivedMessage
-from .room import Room
+from .room import Room, copy_metadata
 from .rooms import Rooms, group_of
+from .transfer_receiver import MAX_BYTES, check_max_bytes
 from .transport import Transport
 from .unread import UnreadLimit
 from .watch import Event, Watch
@@ -185,7 +186,9 @@ class AsyncAuroraP2PClient(Hearer):
             raise AuroraError("connect: call register() first; the other peer needs your ID")
         return await self._calling().connect(peer_id, timeout, options)
 
-    async def join_room(self, name: str) -> Room:
+    async def join_room(
+        self, name: str, *, metadata: dict[str, Any] | None = None, max_bytes: float = MAX_BYTES
+    ) -> Room:
         """Joins a room, and keeps one WebRTC channel to each other member. Anyone who knows the
         name can join, so use a random one. A member needs no registered peer:
 
@@ -193,14 +196,19 @@ class AsyncAuroraP2PClient(Hearer):
                 room = await client.join_room(name)
                 room.on("join", greet)
 
+        metadata: a dict of up to 1 KiB of JSON for the other members, such as a nickname.
+        max_bytes: the largest message that this member accepts.
+
         Lasts until room.leave(), stop() or close(). Needs aiortc. Raises AuroraError.
         """
-        group, servers = group_of(name), self._calling().servers
+        group, metadata = group_of(name), copy_metadata({} if metadata is None else metadata)
+        check_max_bytes(max_bytes)
+        servers = self._calling().servers
         if self._rooms is None:
             from .calls import Calls  # _calling() has checked that aiortc is installed
 
             self._rooms = Rooms(self, lambda owner: Calls(owner, servers, self._unread_limit))
-        return await self._rooms.join(group)
+        return await self._rooms.join(group, metadata, max_bytes)
 
     def _calling(self) -> Calls:
         if self._calls is None:

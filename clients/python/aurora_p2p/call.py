@@ -18,9 +18,9 @@ from typing import Any, Iterator, Mapping, TYPE_CHECKING
 import aiortc
 import aiortc.sdp
 
-from . import peer_connection
+from . import message_link, peer_connection
 from .call_reports import success_report
-from .channel import Channel
+from .channel import OVERFLOW_REASON, Channel
 from .errors import AuroraError, AuroraLinkError, log
 from .loop import spawn, wait_for
 from .transfers import PROTOCOL, Transfers
@@ -91,6 +91,7 @@ class Call:
     _connection: Any = None
     _streams: peer_connection.Streams = field(init=False)
     _transfers: Transfers = field(init=False)
+    _link: message_link.MessageLink = field(init=False)
     _round: int = 0
     _peer_has_rounds: bool = False
     _remote_sdp: str = ""
@@ -99,6 +100,11 @@ class Call:
     _channels: set[Channel] = field(default_factory=set)
     _openings: int = 0
     _idle_since: float | None = None
+
+    def __post_init__(self) -> None:
+        self._link = message_link.MessageLink(
+            self.peer_id, self._create_channel, lambda: self.fail("refused", OVERFLOW_REASON)
+        )
 
     # --- Offers and answers ---
 
@@ -124,6 +130,7 @@ class Call:
             while True:
                 signal = await self._backlog.get()
                 if isinstance(signal.get("description"), dict):
+                    self._note_features(signal.get("features"))
                     await self._receive_description(signal["description"], round_of(signal))
                 elif isinstance(signal.get("candidate"), dict):
                     self._receive_candidate(signal["candidate"])
@@ -147,7 +154,14 @@ class Call:
     async def _describe(self, description: Any, number: int, **more: Any) -> None:
         await self._connection.setLocalDescription(description)
         local = {"type": description.type, "sdp": self._connection.localDescription.sdp}
+        if number == 1:
+            more["features"] = [message_link.FEATURE]
         self._round, self.description = number, {"description": local, "round": number, **more}
+
+    def _note_features(self, features: Any) -> None:
+        if not self.is_answered:
+            is_list = isinstance(features, list)
+            self._link.is_supported = is_list and message_link.FEATURE in features
 
     async def _receive_description(self, description: Signal, number: int | None) -> None:
         kind, sdp = description.get("type"), str(description.get("sdp"))
@@ -308,6 +322,8 @@ class Call:
     def _receive_channel(self, raw: Any) -> None:
         if raw.protocol == PROTOCOL:
             self._transfers.accept(raw)
+        elif raw.protocol == message_link.PROTOCOL and self._link.is_supported:
+            self._link.accept(raw)
         elif not self.is_ended:  # the connection is still closing, and the channel would be dead
             self._calls.announce(self._keep(raw, MessageQueue(raw, self._calls.unread_limit)))
 
@@ -329,7 +345,7 @@ class Call:
             self.peer_id, raw, self._closed, self._transfers, unread,
             lambda failed, reason: spawn(self._abort(failed, reason), self.tasks),
         )
-        channel.close_reason = self.error
+        channel.close_reason, channel._link = self.error, self._link
         self._channels.add(channel)
         self._idle_since = None
         if not self.has_opened and not self.is_ended:
@@ -429,6 +445,7 @@ class Call:
                 channel.close_reason = channel.close_reason or error
         for task in self.tasks:
             task.cancel()
+        self._link.close()
         self._calls.remove(self)
         spawn(self._release(reason), self._calls.endings)
 

@@ -265,24 +265,37 @@ class Calls(Changing):
         self._incoming.append(call)
         spawn(self._expire(call), call.tasks)
         call.receive(offer)
-        self._admit()
+        is_waiting = self.transport.incoming_max and len(self._incoming) > self._started_max()
+        if is_waiting and earlier and earlier[-1] in self._incoming:
+            # With so few slots, a session with more relays would wait for the one that it replaces.
+            self._incoming.insert(self._incoming.index(earlier[-1]) + 1, self._incoming.pop())
+            earlier[-1].end()
+        self.admit()
 
-    def _admit(self) -> None:
+    def _started_max(self) -> int:
+        incoming_max = self.transport.incoming_max
+        return incoming_max() if incoming_max else INCOMING_STARTED_MAX
+
+    @property
+    def incoming_setup_count(self) -> int:
+        return sum(call.is_started for call in self._incoming)
+
+    def admit(self) -> None:
         """Starts the calls that have waited longest, in free slots or in place of stalled calls."""
-        started = self._incoming[:INCOMING_STARTED_MAX]
+        started = self._incoming[:self._started_max()]
         for call in started:
             if not call.is_started and not self._is_closed:
                 call.start()
                 spawn(self._mark_stalled(call), call.tasks)
         stalled = [call for call in started if call.is_stalled and not call.has_path]
         if stalled and len(self._incoming) > len(started):
-            stalled[0].end(reason=UNKNOWN_SESSION)  # which calls _admit() again
+            stalled[0].end(reason=UNKNOWN_SESSION)  # which calls admit() again
 
     async def _mark_stalled(self, call: Call) -> None:
         await self.until(lambda: call.is_answered)  # our own gathering is not the caller's fault
         await asyncio.sleep(INCOMING_STALL_S)
         call.is_stalled = True
-        self._admit()
+        self.admit()
         self.changed()
 
     async def _expire(self, call: Call) -> None:
@@ -335,7 +348,7 @@ class Calls(Changing):
     def _free_slot(self, call: Call) -> None:
         if call in self._incoming:
             self._incoming.remove(call)
-            self._admit()
+            self.admit()
 
     def _remember_ended(self, peer_id: str, session: str) -> None:
         self._ended[hash((peer_id, session))] = None

@@ -11,6 +11,7 @@ import weakref
 from typing import Any, Callable, TypeVar, cast
 
 from .errors import AuroraArgumentError, AuroraLinkError, log
+from .message_link import MessageLink
 from .transfer_messages import OnProgress, Transfer, check_on_progress
 from .transfer_receiver import MAX_BYTES, check_max_bytes
 from .transfer_sender import bytes_of, copy_description
@@ -85,7 +86,8 @@ class Channel:
 
     `async for message in channel` iterates over messages until the channel is closed. Messages are
     str or bytes, as they were sent, and by default all arrive, in order. `raw` is aiortc's
-    RTCDataChannel. For data of any size, use send_bytes() and receive_bytes().
+    RTCDataChannel. For data of any size, use send_bytes() and receive_bytes(). In a room,
+    `metadata` is the other member's; elsewhere, it is empty.
 
     Once the channel has closed, `close_reason` is None if either program has closed the channel or
     its client. Otherwise, it is an AuroraLinkError whose `code` names the cause. The code is
@@ -101,7 +103,9 @@ class Channel:
         self.peer_id = peer_id
         self.label: str = raw.label
         self.raw = raw
+        self.metadata: dict[str, Any] = {}
         self.close_reason: AuroraLinkError | None = None
+        self._link: MessageLink | None = None  # set by the call
         self._told_closed = closed
         self._unread = unread or MessageQueue(raw, UnreadLimit(math.inf))
         self._send_reason = send_reason

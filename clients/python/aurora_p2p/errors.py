@@ -59,12 +59,16 @@ class AuroraIdentityError(AuroraError):
 class AuroraLinkError(AuroraError):
     """A direct connection to a peer, or the port for such connections, could not be opened.
 
-    For WebRTC, `code` names the cause, such as "no-path"; see docs/reference/webrtc.md.
+    For WebRTC, `code` names the cause, such as "no-path"; see docs/reference/webrtc.md. If a room's
+    send() fails, `member_ids` names the recipients that have not confirmed the message.
     """
 
-    def __init__(self, message: str, code: str | None = None) -> None:
+    def __init__(
+        self, message: str, code: str | None = None, member_ids: Sequence[str] = ()
+    ) -> None:
         super().__init__(message)
         self.code = code
+        self.member_ids = list(member_ids)
 
 
 class AuroraRefused(AuroraError):

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """One member of a room, which keeps one channel to each other member.
 
-docs/reference/webrtc.md describes the protocol. The group's name admits anyone to the room, so it
+docs/reference/rooms.md describes the protocol. The group's name admits anyone to the room, so it
 must never appear in logs or errors.
 """
 
@@ -10,17 +10,26 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import functools
+import json
 import random
 import re
 import secrets
 from dataclasses import dataclass, field
-from typing import Any, Callable, Mapping, TYPE_CHECKING, TypeVar, overload
+from typing import Any, Callable, Coroutine, Iterable, Mapping, TYPE_CHECKING, TypeVar, overload
 
 from .channel import Channel, channel_options
 from .errors import AuroraArgumentError, AuroraError, AuroraLinkError, AuroraRefused, AuroraStopped
 from .errors import log
 from .handlers import check_handler, complete_async
+from .identity import json_text
 from .loop import Changing, now_s, spawn, wait_for
+from .message_link import Header
+from .payload import encode_payload
+from .room_outbox import Outbox, recipients_of
+from .room_pacing import Pacing
+from .room_receiver import Member, RoomReceiver
+from .transfer_messages import OnProgress, check_on_progress
+from .transfer_receiver import MAX_BYTES
 from .transport import Transport
 
 if TYPE_CHECKING:
@@ -29,7 +38,7 @@ if TYPE_CHECKING:
 
 Callback = TypeVar("Callback", bound=Callable[..., Any])
 
-EVENTS = ("join", "leave", "unreachable")
+EVENTS = ("join", "leave", "unreachable", "message")
 LABEL = "aurora-room"
 MEMBER_ID = re.compile(r"[0-9a-f]{16}")
 CONNECT_TIMEOUT_S = 30.0
@@ -43,6 +52,24 @@ ORDINARY_CODES = ("unknown-peer", "unavailable", "aborted")  # caused by members
 SILENT_CODES = ("no-path", "timeout")  # a member that leaves during a call can cause these too
 LEAVING_S = 1.0  # how long such a member may take to unsubscribe
 PRESENCE_S = 10.0  # the mean interval between checks whether an unreachable member has gone
+METADATA_MAX_BYTES = 1024
+# How many members without a channel are remembered. Time is no criterion, because a suspended
+# member may repeat a message however late.
+ABSENT_MAX = 4096
+FLUSH_MAX_S = 10.0  # how long leave() waits for the confirmations of small messages
+GOODBYE_MAX_S = 2.0  # how long leave() waits for a node to take the goodbye
+
+
+def copy_metadata(metadata: Any) -> dict[str, Any]:
+    """Raises AuroraArgumentError."""
+    if not isinstance(metadata, dict):
+        raise AuroraArgumentError(f"metadata: must be a dict, not {type(metadata).__name__}")
+    text = json_text("metadata", metadata)
+    if (size := len(text.encode())) > METADATA_MAX_BYTES:
+        raise AuroraArgumentError(
+            f"metadata: must be at most {METADATA_MAX_BYTES} bytes of JSON, not {size}"
+        )
+    return dict(json.loads(text))
 
 
 def _jittered(seconds: float) -> float:
@@ -89,10 +116,19 @@ class Room:
     """The result of AsyncAuroraP2PClient.join_room(). `member_id` is this member's random ID.
     Leaving an `async with` block calls leave()."""
 
-    def __init__(self, rooms: Rooms, group: str) -> None:
+    def __init__(
+        self, rooms: Rooms, group: str, metadata: dict[str, Any] | None = None,
+        max_bytes: float = MAX_BYTES,
+    ) -> None:
         self.member_id = secrets.token_hex(8)
         self._rooms, self._group = rooms, group
+        self._introduction = {"metadata": metadata} if metadata else {}
         self._contacts: dict[str, _Contact] = {}
+        self._known: dict[str, Member] = {}  # the least recently seen first
+        self._outbox = Outbox()
+        self._receiver = RoomReceiver(max_bytes, functools.partial(self._emit, "message"))
+        self._pacing = Pacing()
+        self._has_joined = False
         self._unreachable: dict[str, _Unreachable] = {}
         self._callbacks: dict[str, list[Callable[..., Any]]] = {event: [] for event in EVENTS}
         self._tasks: set[asyncio.Task[None]] = set()  # tasks that leave() cancels
@@ -102,12 +138,13 @@ class Room:
         self._leaving: asyncio.Future[None] | None = None
         self._calls: Calls = rooms.create_calls(Transport(
             own_id=lambda: self.member_id,
-            send=lambda member, signal: self._send(member, {"rtc": signal}),
+            send=self._send_signal,
             accepts=lambda member, _: member < self.member_id,
             announce=self._receive_channel,
             report=rooms.report,
             reports_unknown_peers=False,  # every departure ends with a call to an empty inbox
             incoming_failed=self._note_failure,
+            incoming_max=self._pacing.incoming_max,
         ))
 
     @property
@@ -132,7 +169,10 @@ class Room:
 
         A callback for "unreachable" gets a member's ID and an AuroraLinkError, once until that
         member has joined or gone. It is also called for the members that are unreachable now. The
-        room keeps trying."""
+        room keeps trying.
+
+        A callback for "message" gets a RoomMessage. The calls start in the order of the messages.
+        The first callback also gets those that have arrived before it was added."""
         callbacks = self._callbacks_of(event)
         if callback is None:
             return functools.partial(self.on, event)
@@ -145,6 +185,8 @@ class Room:
             for member, one in self._unreachable.items():
                 if one.error is not None:
                     self._start(event, callback, member, one.error)
+        elif event == "message":
+            self._receiver.start()
         return callback
 
     def off(self, event: str, callback: Callable[..., Any] | None = None) -> None:
@@ -158,14 +200,59 @@ class Room:
             raise AuroraArgumentError(f"event: {event!r} is unknown; expected one of {known}")
         return self._callbacks[event]
 
-    def _emit(self, event: str, *arguments: Any) -> None:
-        for callback in self._callbacks[event]:
-            self._start(event, callback, *arguments)
+    def _emit(self, event: str, *arguments: Any) -> list[asyncio.Task[None]]:
+        return [self._start(event, callback, *arguments) for callback in self._callbacks[event]]
 
-    def _start(self, event: str, callback: Callable[..., Any], *arguments: Any) -> None:
-        spawn(_call(event, callback, arguments), self._running_callbacks)
+    def _start(
+        self, event: str, callback: Callable[..., Any], *arguments: Any
+    ) -> asyncio.Task[None]:
+        return spawn(_call(event, callback, arguments), self._running_callbacks)
 
-    # --- Messages ---
+    # --- The program's messages ---
+
+    def send(
+        self, data: Any, *, to: str | Iterable[str] | None = None, description: Any = None,
+        on_progress: OnProgress = None,
+    ) -> Coroutine[Any, Any, list[str]]:
+        """Sends a message to all other members, and returns their IDs once each has it. Await the
+        result, or run it as a task; cancel that task to cancel the message.
+
+        data: any JSON value, including a str, or any buffer, such as bytes or a numpy array. Do not
+            change a buffer of over 32 KiB until this returns.
+        to: the ID of the only recipient, or several IDs.
+        description: any JSON value of up to 16 KiB, such as a file's name.
+        on_progress: a function that is called with a Progress, the mean of all recipients.
+
+        Raises AuroraLinkError if some recipients do not confirm the message, once the others have
+        it. `member_ids` names those recipients, and `code` is that of the first one: "lost",
+        "too-large", "unsupported" or "aborted".
+        """
+        # A coroutine function would copy the data only when its task starts.
+        check_on_progress(on_progress)
+        member_ids = recipients_of(to)
+        return self._outbox.send(encode_payload(data, description), member_ids, on_progress)
+
+    def _receive_frame(self, sender: Member, header: Header, data: bytes, is_large: bool) -> None:
+        kind = _type_of(header)
+        if kind == "message":
+            self._receiver.receive(sender, header, data, is_large)
+        elif kind in ("done", "too-large"):
+            self._outbox.receive_reply(sender.id, header)
+        elif kind == "goodbye":
+            sender.reply("done", header["id"])
+            self._outbox.receive_goodbye(sender.id)
+
+    async def _accepts_offer(self, sender: Member, header: Header, size: int) -> bool:
+        is_message = _type_of(header) == "message"
+        return is_message and await self._receiver.accepts_offer(sender, header, size)
+
+    def _member_of(self, member: str) -> Member:
+        known = self._known[member] = self._known.pop(member, Member(member, {}))
+        if len(self._known) > ABSENT_MAX + len(self._contacts):
+            del self._known[next(one for one in self._known if one not in self._contacts)]
+        return known
+
+    # --- Signalling ---
 
     def _inbox_of(self, member: str) -> str:
         return f"{self._group}-{member}"
@@ -176,6 +263,7 @@ class Room:
             await self._rooms.subscribe(group, self)
             self._check_not_left()
         await self._greet()
+        self._has_joined = True
         self._check_not_left()
         spawn(self._keep_greeting(), self._tasks)
 
@@ -185,7 +273,8 @@ class Room:
 
     async def _greet(self) -> None:
         self._has_missed = False
-        await self._rooms.publish(self._group, {"member": self.member_id, "hello": True})
+        hello = {"member": self.member_id, "hello": True, **self._introduction}
+        await self._rooms.publish(self._group, hello)
 
     async def _keep_greeting(self) -> None:
         failure_count = 0
@@ -204,6 +293,10 @@ class Room:
         if await self._rooms.publish(self._inbox_of(member), message) == 0:
             raise AuroraRefused("room", 404, "the member has left")
 
+    async def _send_signal(self, member: str, signal: Mapping[str, Any]) -> None:
+        is_first = "description" in signal and signal.get("round") == 1
+        await self._send(member, {"rtc": signal, **(self._introduction if is_first else {})})
+
     def _note_missed(self) -> None:
         self._has_missed = True
         self._missed.changed()
@@ -215,12 +308,18 @@ class Room:
         if not is_member or member == self.member_id or self._leaving is not None:
             return
         member, signal = str(member), message.get("rtc")
+        if "metadata" in message:
+            with contextlib.suppress(AuroraArgumentError):
+                self._member_of(member).metadata = copy_metadata(message["metadata"])
         if isinstance(signal, dict) and isinstance(signal.get("session"), str):
             self._calls.receive(member, signal)
         elif message.get("hello") is True:
             contact = self._contact_of(member)
             contact.has_greeted = True
             contact.changing.changed()
+            self._calls.changed()  # its call may be waiting for a slot
+        elif message.get("goodbye") is True:
+            self._outbox.receive_goodbye(member)
 
     # --- Channels ---
 
@@ -242,8 +341,7 @@ class Room:
                     failure_count = 0
                 contact.opened_at, contact.has_greeted = None, False
             else:
-                contact.has_greeted = False
-                error = await self._reach(member, contact)
+                error = await self._reach(member, contact, failure_count)
                 if contact.opened_at is not None:
                     continue
                 is_reply = error is None and failure_count == 0 and member < self.member_id
@@ -258,13 +356,20 @@ class Room:
             failure_count += 1
         del self._contacts[member]
 
-    async def _reach(self, member: str, contact: _Contact) -> AuroraError | None:
+    async def _reach(
+        self, member: str, contact: _Contact, failure_count: int
+    ) -> AuroraError | None:
         try:
             if self.member_id < member:
                 options = channel_options(LABEL, True, None, None)
-                self._add(await self._calls.connect(member, CONNECT_TIMEOUT_S, options))
+                async with self._pacing.outgoing(
+                    self._calls, failure_count, lambda: contact.has_greeted
+                ):
+                    contact.has_greeted = False
+                    self._add(await self._calls.connect(member, CONNECT_TIMEOUT_S, options))
             else:
-                await self._send(member, {"hello": True})
+                contact.has_greeted = False
+                await self._send(member, {"hello": True, **self._introduction})
         except AuroraError as error:
             if not contact.has_warned and _code_of(error) not in ORDINARY_CODES:
                 contact.has_warned = True
@@ -290,13 +395,23 @@ class Room:
         contact.channel, contact.opened_at = channel, now_s()
         channel.raw.on("close", lambda: self._remove(contact, channel))
         contact.changing.changed()
+        sender, link = self._member_of(channel.peer_id), channel._link
+        assert link is not None
+        channel.metadata, sender.link = sender.metadata, link
+        self._outbox.joined(sender.id, link)
         self._emit("join", channel)
+        link.listen(
+            functools.partial(self._receive_frame, sender),
+            functools.partial(self._accepts_offer, sender),
+        )
 
     def _remove(self, contact: _Contact, channel: Channel) -> None:
         if contact.channel is channel:
             contact.channel = None
             channel.close()
             contact.changing.changed()
+            self._member_of(channel.peer_id)  # so that it is forgotten last
+            self._outbox.lost(channel.peer_id)
             self._emit("leave", channel)
 
     # --- Unreachable members ---
@@ -333,8 +448,11 @@ class Room:
     # --- Leaving ---
 
     async def leave(self) -> None:
-        """Leaves the room. Returns when sent data has arrived, and all channels have closed."""
+        """Leaves the room. Returns when sent data has arrived, and all channels have closed.
+        Small messages are still delivered to the members that have a channel, and other messages
+        are cancelled."""
         if self._leaving is None:
+            self._receiver.close()
             self._leaving = asyncio.ensure_future(self._leave())
         await asyncio.shield(self._leaving)
 
@@ -342,18 +460,36 @@ class Room:
         for task in self._tasks:
             task.cancel()
         self._unreachable.clear()
+        self._outbox.say_goodbye()
         await asyncio.gather(*self._tasks, return_exceptions=True)
+        await asyncio.gather(
+            self._publish_goodbye(),
+            _pause(self._outbox, lambda: self._outbox.is_goodbye_confirmed, FLUSH_MAX_S),
+        )
+        self._outbox.close()
         await asyncio.gather(self._rooms.unsubscribe(self), self._calls.close())
         for contact in self._contacts.values():
             if contact.channel is not None:
                 self._remove(contact, contact.channel)
         self._rooms.forget(self)
 
+    async def _publish_goodbye(self) -> None:
+        """If it is lost, the others only keep their messages for longer."""
+        if self._has_joined:
+            goodbye = {"member": self.member_id, "goodbye": True}
+            with contextlib.suppress(AuroraError, asyncio.TimeoutError):
+                await wait_for(self._rooms.publish(self._group, goodbye), GOODBYE_MAX_S)
+
     async def __aenter__(self) -> Room:
         return self
 
     async def __aexit__(self, *_exception: object) -> None:
         await self.leave()
+
+
+def _type_of(header: Header) -> Any:
+    """Returns None if the header has no valid number."""
+    return header.get("type") if type(header.get("id")) is int and header["id"] >= 1 else None
 
 
 def _code_of(error: AuroraError | None) -> str | None:

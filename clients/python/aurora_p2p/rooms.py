@@ -45,10 +45,10 @@ class Rooms:
         self._subscribers: dict[str, set[Room]] = {}
         self._is_closed = False
 
-    async def join(self, group: str) -> Room:
+    async def join(self, group: str, metadata: dict[str, Any], max_bytes: float) -> Room:
         if self._is_closed:
             raise AuroraStopped("stopped")
-        room = Room(self, group)
+        room = Room(self, group, metadata, max_bytes)
         self._rooms.add(room)
         try:
             await room._join()

@@ -30,6 +30,7 @@ class _Incoming:
     id: int
     size: int
     description: Any
+    header: Any  # only on a message link
     buffer: io.BytesIO | None = None  # None until it is accepted
     error: Callable[[], AuroraLinkError] | None = None
 
@@ -45,10 +46,15 @@ class Receiver(Changing):
         # Set by the parent channel, which may arrive after the transfer channel.
         self.closed_error: Callable[[], AuroraLinkError] | None = None
         self.on_reason: Callable[[str], None] = lambda _: None
+        self.on_offer: Callable[[], None] = lambda: None
         self._peer_id = peer_id
         self._turns = Turns()
         self._offer: _Incoming | None = None
         self._is_closed = False
+
+    @property
+    def offer(self) -> _Incoming | None:
+        return self._offer
 
     def attach(self, raw: Any) -> None:
         """Takes the sender's transfer channel, in place of an earlier one."""
@@ -115,7 +121,10 @@ class Receiver(Changing):
         if kind == "offer" or (kind == "cancel" and is_current):
             self._drop_offer(lambda: cancelled_error(self._peer_id))
         if kind == "offer" and type(size) is int and size >= 0:
-            self._offer = _Incoming(message["id"], size, message.get("description"))
+            self._offer = _Incoming(
+                message["id"], size, message.get("description"), message.get("header")
+            )
+            self.on_offer()
         elif kind == "offer":
             send_message(self.raw, "cancel", message["id"])
         elif kind == "close":

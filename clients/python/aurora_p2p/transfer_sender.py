@@ -82,13 +82,16 @@ class Sender(Changing):
         self._is_closed = False
         self.reason_channel: Any = None  # the transfer channel, once send_reason() has used it
 
-    async def send(self, view: memoryview, description: Any, on_progress: OnProgress) -> None:
+    async def send(
+        self, view: memoryview, description: Any, on_progress: OnProgress, **more: Any
+    ) -> None:
+        """`more` has further fields for the offer."""
         async with self._turns.take():
             if self._is_closed or self.reason_channel is not None:
                 raise self._closed_error()
             transfer = self._current = _Outgoing(len(view))
             try:
-                await self._offer(transfer, description)
+                await self._offer(transfer, {"description": description, **more})
                 await self._send_parts(transfer, view, lambda count: report_progress(
                     on_progress, Progress(count, transfer.size, description)
                 ))
@@ -116,14 +119,12 @@ class Sender(Changing):
             self._raw.on("bufferedamountlow", self.changed)
             self._raw.on("close", self._lost)
 
-    async def _offer(self, transfer: _Outgoing, description: Any) -> None:
+    async def _offer(self, transfer: _Outgoing, fields: dict[str, Any]) -> None:
         self._open()
         await self.until(lambda: transfer.is_over or self._raw.readyState == "open")
         if not transfer.is_over:
             transfer.id = self._last_id = self._last_id + 1
-            send_message(
-                self._raw, "offer", transfer.id, size=transfer.size, description=description
-            )
+            send_message(self._raw, "offer", transfer.id, size=transfer.size, **fields)
             await self.until(lambda: transfer.is_over or transfer.is_accepted)
 
     async def _send_parts(

@@ -22,3 +22,5 @@ class Transport:
     reports_unknown_peers: bool = True
     # Gets the caller's ID and the cause if an incoming call fails before it has a channel.
     incoming_failed: Callable[[str, AuroraLinkError], None] = lambda *_: None
+    # How many incoming calls may be set up now. Its owner calls Calls.admit() when that grows.
+    incoming_max: Callable[[], int] | None = None

@@ -1,0 +1,96 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A Python member's messages with other libraries: the web client, and Python's release 1.10.0."""
+
+import asyncio
+import contextlib
+import os
+
+import pytest
+
+from call_lab import CLIENTS
+from own_network import own_network  # noqa: F401 (a fixture)
+from rtc_peers import Runtime
+from aurora_p2p import AsyncAuroraP2PClient, AuroraLinkError, RoomMessage
+
+pytestmark = [pytest.mark.extended("needs root, aiortc and Chromium"),
+              pytest.mark.usefixtures("own_network")]  # fmt: skip
+
+
+async def test_member_with_1_10_0_sees_nothing_new(cluster, tmp_path):
+    urls = [node.url("") for node in cluster.start(1)]
+    with contextlib.closing(Runtime("python", tmp_path / "old", CLIENTS["1.10.0"])) as runtime:
+        async with AsyncAuroraP2PClient(urls, auto_register=False) as client:
+            rooms = [await client.join_room("mixed", metadata={"n": n}) for n in range(2)]
+            room, joined, left = rooms[0], asyncio.Queue(), asyncio.Queue()
+            room.on("join", joined.put_nowait)
+            room.on("leave", left.put_nowait)
+            await joined.get()
+            old = await asyncio.to_thread(runtime.member, "old", urls, "mixed")
+            channel = await joined.get()
+            assert (channel.peer_id, channel.metadata) == (old.member_id, {})
+            for data in ("small", bytes(40_000)):
+                with pytest.raises(AuroraLinkError) as caught:
+                    await room.send(data)
+                assert (caught.value.code, caught.value.member_ids) == ("unsupported",
+                                                                        [old.member_id])
+            await rooms[1].leave()
+            await left.get()
+            await channel.send("ping 1")
+            assert await channel.receive() == "pong 1"
+            # The older library would close any unknown channel, so only this side can count them.
+            opened = channel.raw.transport._data_channels.values()
+            assert [one.label for one in opened] == ["aurora-room"]
+            assert not channel._link.has_frames and channel._link._sender._raw is None
+            seen = await asyncio.to_thread(old.call, "channels")
+            assert [(one["texts"], one["bytes"]) for one in seen
+                    if one["peer_id"] == room.member_id] == [([], 0)]  # fmt: skip
+            await asyncio.to_thread(old.close)
+            await left.get()
+            assert await room.send("nobody is left") == []
+        assert "Traceback" not in runtime.log()
+
+
+PAGE = """
+const { joinRoom } = await import('/clients/web/aurora_room.js');
+const room = window.room = await joinRoom(%r, 'mixed', { metadata: { name: 'page \u00e9' } });
+const canvas = document.createElement('canvas');
+canvas.getContext('2d');
+room.addStream(canvas.captureStream(), 'camera');
+room.on('join', ({ metadata }) => room.send(metadata));
+room.on('message', ({ memberId, metadata, data, description }) =>
+  room.send(data, { to: memberId, description: [description, metadata] }));
+return room.memberId;
+"""
+
+
+async def test_page_and_python_exchange_messages(cluster, tmp_path):
+    url = cluster.add("n0", ["--cors-origin", "*"]).wait_converged(120).url("")
+    flags = ["--disable-features=WebRtcHideLocalIpsWithMdns", "--allow-loopback-in-peer-connection"]
+    with contextlib.closing(Runtime("chromium", tmp_path / "page", flags=flags)) as page:
+        async with AsyncAuroraP2PClient(url, auto_register=False) as client:
+            own, messages = {"name": "python \U0001f40d"}, asyncio.Queue()
+            room = await client.join_room("mixed", metadata=own, max_bytes=10**6)
+            room.on("message", messages.put_nowait)
+            page_id = await asyncio.to_thread(page.evaluate, PAGE % url)
+            assert await messages.get() == RoomMessage(page_id, {"name": "page \u00e9"}, own, None)
+            for data in ("\u00e9\n", None, {"a": [1.5]}, ["x" * 40_000], b"", os.urandom(32768),
+                         os.urandom(500_000)):  # fmt: skip
+                assert await room.send(data, description="d") == [page_id]
+                echo = await messages.get()
+                assert (echo.data, echo.description) == (data, ["d", own])
+            assert await asyncio.to_thread(page.evaluate, """
+                return room.send(new Uint8Array(1000001)).catch((e) => [e.code, e.memberIds]);
+            """) == ["too-large", [room.member_id]]
+            assert await asyncio.to_thread(page.evaluate, """
+                await room.send(new Blob(['blob']));
+                const [{ connection }] = room.members.values();
+                const count = connection.getTransceivers().length;
+                room.send('last');
+                await room.leave();
+                return count;
+            """) == 0
+            assert [(await messages.get()).data for _ in range(2)] == [b"blob", "last"]
+            while room.members:
+                await asyncio.sleep(0.01)
+            assert await room.send("nobody is left") == []
+        assert not (await asyncio.to_thread(page.call, "take_report"))["uncaught"]
