@@ -352,6 +352,7 @@ static void begin_watch(struct connect *connect, struct http_exchange *exchange,
         api_error(api, exchange, 400, api->query.error);
         return;
     }
+    api->query.peers.hides_reserved = caller_is_public(&caller);
     if (!api_may_watch(api, exchange) || !watch_size_admit(api, exchange, &caller))
         return;
     end_watch(connect);

@@ -90,9 +90,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         "GET /peerjs?key=peerjs&id=a&token=t" FRAMES_REQUEST "\r\n",
         "GET /y-webrtc" FRAMES_REQUEST "\r\n",
         "GET /tracker" FRAMES_REQUEST "\r\n",
+        "GET /trystero" FRAMES_REQUEST "\r\n",
     };
     char whole[END_BYTES] = "", pieces[END_BYTES] = "";
-    const char *request = size > 0 ? requests[data[0] / 2 % 4] : NULL;
+    const char *request = size > 0 ? requests[data[0] / 2 % 5] : NULL;
     struct buffer bytes;
 
     if (size < 3)

@@ -10,6 +10,8 @@
 #include "node/registry/peers/delayed_removal.h"
 #include "node/registry/peers/lease.h"
 
+#define PLACEHOLDER_ADDRESS "0.0.0.0" /* messages reach a client through its node */
+
 /* --- Lookup --- */
 
 struct kept_peer *kept_peer_at(struct signal_client *client, const struct signal_identity *identity)
@@ -66,9 +68,7 @@ void kept_peer_register(struct kept_peer *kept, enum signal_request_kind kind)
     struct http_exchange *exchange = kept_peer_request(client, kept, kind);
     struct gossip_registration registration = {
         .peer = {.peer_id = span_of_text(kept->identity.peer_id),
-                 .address =
-                     /* Placeholder address: messages reach the peer through its node. */
-                 span_of_text("0.0.0.0"),
+                 .address = span_of_text(PLACEHOLDER_ADDRESS),
                  .metadata = span_of_text("{}"),
                  .ttl_s = SIGNAL_TTL_S,
                  .archetypes = {span_of_text(kept->identity.archetype)},
@@ -252,6 +252,26 @@ void kept_peer_leave(struct kept_peer *kept)
     kept_peer_end(kept, 0);
 }
 
+void kept_peer_release_abandoned(struct api *api, struct span peer_id)
+{
+    const struct view_peer *peer = view_peer_find(&api->view, peer_id);
+    struct command end = {.kind = COMMAND_DEREGISTER, .peer_id = peer_id, .has_token = true};
+    struct record record;
+
+    /* Only the first thread has clients, so every ID would look abandoned to the others. */
+    if (api->http.thread != HTTP_FIRST_THREAD || peer == NULL)
+        return;
+    statement_record_of(peer->record, &record);
+    if (!view_peer_has(peer, span_of_text("peerjs")) ||
+        !span_equal(record.peer.address, span_of_text(PLACEHOLDER_ADDRESS)))
+        return; /* a program has registered this peer itself */
+    memcpy(end.token_hash, record.token_hash, sizeof end.token_hash);
+    if (delayed_removal_is_pending(api, &end))
+        return; /* the client has SIGNAL_RETURN_MS to come back */
+    delayed_removal_add(api, &end, 0, signal_client_is_back);
+    delayed_removals_send(api);
+}
+
 /* Returns how long to keep the peer in case its client reconnects. Returns 0 if the client closed
  * the connection properly, had stopped answering pings, or was connected only briefly, as happens
  * when a page is reloaded. */
@@ -268,16 +288,19 @@ static uint64_t return_ms(const struct kept_peer *kept)
 }
 
 /* Frees the client's peers, and schedules their removal from the registry. If the node is stopping,
- * leaves them registered, so that the clients can keep them by reconnecting to another node. */
+ * releases PeerJS IDs at once, because a reloaded page has a new token. Other peers then stay
+ * registered, so that their clients can keep them by reconnecting to another node. */
 void kept_peers_free(struct signal_client *client)
 {
     struct kept_peer *kept;
 
     while ((kept = TAILQ_FIRST(&client->kept_peers)) != NULL) {
-        if (client->conn.api->http.is_stopping)
-            kept_peer_free(kept);
-        else
+        if (!client->conn.api->http.is_stopping)
             kept_peer_end(kept, return_ms(kept));
+        else if (client->protocol->may_return)
+            kept_peer_leave(kept);
+        else
+            kept_peer_free(kept);
     }
 }
 

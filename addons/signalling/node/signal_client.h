@@ -273,6 +273,8 @@ void kept_peer_refuse(struct kept_peer *, const struct signal_request *, unsigne
 /* Returns the peer that the node keeps registered for the client under this identity, or NULL. */
 struct kept_peer *kept_peer_at(struct signal_client *, const struct signal_identity *);
 void kept_peer_leave(struct kept_peer *);
+/* Releases a PeerJS ID whose lease has outlived its connection, as after a crash of this node. */
+void kept_peer_release_abandoned(struct api *, struct span peer_id);
 /* Writes the additional archetype of peers that have the complete torrent (seeders). `archetype` is
  * the one that all peers of the torrent have. */
 void signal_mark(const char *archetype, char out[SIGNAL_TEXT_SIZE]);

@@ -9,6 +9,7 @@
 #include "base/base64.h"
 #include "crypto/hash.h"
 #include "crypto/key.h"
+#include "node/system/reserved_id.h"
 
 #define NAME_BYTES 16 /* how many bytes of a name's hash to use; 22 characters in base64url */
 
@@ -56,6 +57,7 @@ void signal_identity_derive(struct signal_identity *identity, const char *protoc
         snprintf(identity->archetype, sizeof identity->archetype, "%s", protocol);
     identity_name(identity->peer_id, protocol,
                   identity_hash("guest-member", protocol, room, member));
+    assert(reserved_id_matches(span_of_text(identity->peer_id)));
     struct hash key = identity_hash("guest-key", protocol, room, room.len > 0 ? none : member);
     memcpy(identity->key, key.bytes, sizeof identity->key);
     identity_name(

@@ -232,6 +232,9 @@ void signal_letters_take(struct api *api, const struct gossip_event *event)
     struct kept_peer *kept = receiver_of(api, letter_to(letter));
     struct span text;
 
+    if (kept == NULL && letter->text_len == SEAL_OVERHEAD &&
+        span_equal(letter_from(letter), letter_to(letter)))
+        kept_peer_release_abandoned(api, letter_to(letter)); /* see signal_ping_holder */
     if (kept == NULL || !client_outbox_has_room(&kept->client->conn.outbox, letter->text_len) ||
         (letter->text_len == SEAL_OVERHEAD && !has_answered(kept->client)))
         return;

@@ -35,6 +35,7 @@ struct peer_query {
     unsigned status;     /* bit mask: 1 accepts live peers, 2 orphaned ones; 0 accepts all */
     unsigned health;     /* bit mask of accepted states (1 << enum health_state), or 0 for any */
     bool is_serving;     /* only peers that should get traffic; applied by lists/serving.h */
+    bool hides_reserved; /* for visitors: skip the peers of reserved_id.h */
     size_t limit;
     enum peer_sort sort;
     bool has_cursor;    /* return only peers after the cursor */

@@ -6,6 +6,7 @@
 #include "base/json_scan.h"
 #include "node/cluster/view/own_archetypes.h"
 #include "node/cluster/view/peer_words.h"
+#include "node/system/reserved_id.h"
 
 /* --- Matching a peer --- */
 
@@ -106,6 +107,7 @@ static bool query_takes(const struct peer_query *query, const struct view_peer *
     return !(query->exclude_count > 0 &&
              selection_text_is_in(query->excludes, query->exclude_count, view_peer_id(peer))) &&
            (query->archetype_count > 0 || !peer->is_unlisted) &&
+           !(query->hides_reserved && reserved_id_matches(view_peer_id(peer))) &&
            peer_has_archetypes(query, peer, walked) && peer_has_health(query, peer) &&
            peer_has_address(query, peer) && peer_has_meta(query, peer) &&
            peer_has_words(peer, query->words, query->word_count);

@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "node/cluster/view/selection.h"
+#include "node/system/reserved_id.h"
 #include "node/system/unlisted.h"
 
 /* --- Data of a record --- */
@@ -102,6 +103,8 @@ static uint64_t conditions_hash(const struct peer_query *query,
         conditions_hash_add(&hash, 4, span_of(&query->health, sizeof query->health), key);
     if (query->min_score != 0)
         conditions_hash_add(&hash, 5, span_of(&query->min_score, sizeof query->min_score), key);
+    if (query->hides_reserved)
+        conditions_hash_add(&hash, 6, span_of("", 0), key);
     return hash;
 }
 
@@ -112,7 +115,7 @@ struct watch_filter *watch_filter_new(const struct peer_query *query,
                    facts_bytes(query->excludes, query->exclude_count);
 
     if (query->archetype_count + query->exclude_count + query->meta_count == 0 &&
-        query->health == 0 && query->min_score == 0 && !query->is_serving)
+        query->health == 0 && query->min_score == 0 && !query->is_serving && !query->hides_reserved)
         return NULL;
     for (size_t i = 0; i < query->meta_count; i++)
         bytes += query->meta[i].key.len + query->meta[i].value.len;
@@ -143,6 +146,8 @@ bool watch_filter_passes(const struct watch_filter *filter, const struct watch_f
     if (filter == NULL)
         return true;
     const struct peer_query *query = &filter->query;
+    if (query->hides_reserved && reserved_id_matches(facts->peer_id))
+        return false;
     if (query->health != 0 && (query->health >> facts->health & 1) == 0)
         return false;
     if (facts->score < query->min_score)

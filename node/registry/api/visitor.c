@@ -14,6 +14,7 @@
 #include "node/http/websocket.h"
 #include "node/registry/api/api_answer.h"
 #include "node/system/net.h"
+#include "node/system/reserved_id.h"
 
 #define ERROR_TEXT_BYTES 320
 
@@ -185,6 +186,13 @@ bool visitor_check_unused(struct api *api, struct http_exchange *exchange,
     return false;
 }
 
+bool visitor_check_peer_id(struct api *api, struct http_exchange *exchange,
+                           const struct caller *caller, struct span peer_id)
+{
+    return visitor_check_unused(api, exchange, caller, reserved_id_matches(peer_id), "peer_id",
+                                "use an ID that is reserved for signalling clients");
+}
+
 /* Consul's catalogue turns labels and archetypes into tags, and Traefik routes by these ones. */
 static bool tag_is_for_traefik(struct span tag)
 {
@@ -263,7 +271,7 @@ bool visitor_check_registration(struct api *api, struct http_exchange *exchange,
         if (!visitor_check_unused(api, exchange, caller, rules[i].is_used, rules[i].field,
                                   rules[i].action))
             return false;
-    return true;
+    return visitor_check_peer_id(api, exchange, caller, peer->peer_id);
 }
 
 /* --- Derived lease tokens --- */

@@ -13,6 +13,7 @@
  *     open, so anything new is closed.
  *  5. A visitor publishes only to rooms, and pays for every recipient (connect_groups.c).
  *  6. The routes of other signalling protocols need the permission `signalling` (signal_access.h).
+ *     A visitor can neither list nor use the peer IDs of their clients (reserved_id.h).
  *
  * Unless stated otherwise, the functions here accept any other caller without an effect. Those that
  * take an exchange return false after they have responded with an error. */
@@ -43,7 +44,10 @@ void visitor_add_debt(struct api *, const struct caller *, size_t bytes, uint64_
  */
 bool visitor_check_unused(struct api *, struct http_exchange *, const struct caller *, bool is_used,
                           const char *field, const char *action);
-/* Applies rule 3. */
+/* Refuses the ID of a signalling client, whether or not that peer exists. */
+bool visitor_check_peer_id(struct api *, struct http_exchange *, const struct caller *,
+                           struct span peer_id);
+/* Applies rule 3, and visitor_check_peer_id. */
 bool visitor_check_registration(struct api *, struct http_exchange *, const struct caller *,
                                 const struct gossip_registration *);
 

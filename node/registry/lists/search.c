@@ -21,6 +21,9 @@ struct search {
     struct cached_answer made;
     struct listing listing;
     struct serving serving;
+    /* The last peer in a visitor's list; owned. The cursor of the next page contains its ID, since
+     * the last peer that was checked may be hidden from visitors. */
+    struct blob *last_listed;
     bool has_begun; /* false until the first step */
     bool is_found;  /* all peers have been checked; only sorting and writing may be left */
     /* matching peers, if they must be sorted by time before they can be written */
@@ -43,6 +46,10 @@ static void search_put(struct api *api, struct search *search, struct view_peer 
     default: api_legacy_list(api, &search->listing, peer); break;
     }
     search->listing.count++;
+    if (search->made.is_public) {
+        blob_release(search->last_listed);
+        search->last_listed = blob_retain(peer->record);
+    }
 }
 
 bool search_step_is_over(const struct api *api, struct listing *listing)
@@ -93,7 +100,7 @@ static bool search_look(struct api *api, struct search *search)
             ranking_add(&search->ranking, query, peer);
         } else if (is_match && listing->count == query->limit) {
             listing->is_cut = true;
-            search_continue_after(listing, done);
+            search_continue_after(listing, search->made.is_public ? search->last_listed : done);
             return true;
         } else if (is_match) {
             search_put(api, search, peer);
@@ -189,6 +196,7 @@ static bool search_advance(struct api *api, struct search *search)
 static void search_clear(struct search *search)
 {
     ranking_free(&search->ranking);
+    blob_release(search->last_listed);
     search_rewind(search);
     buffer_free(&search->listing.traefik.names);
     table_free(&search->listing.traefik.hosts);
@@ -301,6 +309,7 @@ bool search_read_query(struct api *api, enum query_kind kind, bool is_public, st
 {
     if (!query_read(&api->query, asked, kind))
         return false;
+    api->query.peers.hides_reserved = is_public;
     if (is_public && api->query.peers.limit > PUBLIC_LIST_MAX)
         api->query.peers.limit = PUBLIC_LIST_MAX;
     return true;

@@ -43,6 +43,7 @@ void api_v1_watch(struct api *api, const struct api_call *call)
         api_error(api, exchange, 400, api->query.error);
         return;
     }
+    api->query.peers.hides_reserved = caller_is_public(&call->caller);
     if (!api_may_stream(api, exchange) || !api_may_watch(api, exchange) ||
         !visitor_admit_stream(api, exchange, &call->caller) ||
         !watch_size_admit(api, exchange, &call->caller))

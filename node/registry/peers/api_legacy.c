@@ -6,6 +6,7 @@
 #include "node/registry/api/api_answer.h"
 #include "node/registry/api/confirmation.h"
 #include "node/registry/api/presync_request.h"
+#include "node/registry/api/visitor.h"
 #include "node/registry/peers/lease.h"
 #include "node/registry/peers/registration_body.h"
 #include "node/registry/peers/routes.h"
@@ -61,7 +62,8 @@ void api_legacy_heartbeat(struct api *api, const struct api_call *call)
     if (heartbeat_body_read(&body, call->request->body)) {
         command.peer_id = body.peer_id;
         command.may_revive = !api->options.never_revives && path_has_stage(call->request->path);
-        api_tell_home(api, call->exchange, &command);
+        if (visitor_check_peer_id(api, call->exchange, &call->caller, body.peer_id))
+            api_tell_home(api, call->exchange, &command);
     } else {
         api_error(api, call->exchange, body.status, body.error);
     }

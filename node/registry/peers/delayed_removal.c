@@ -40,6 +40,16 @@ static bool is_same_client(const struct command *a, const struct command *b)
            memcmp(a->token_hash, b->token_hash, sizeof a->token_hash) == 0;
 }
 
+bool delayed_removal_is_pending(const struct api *api, const struct command *command)
+{
+    const struct delayed_removal *removal;
+
+    TAILQ_FOREACH(removal, api->delayed_removals, next)
+        if (is_same_client(&removal->command, command))
+            return true;
+    return false;
+}
+
 void delayed_removal_add(struct api *api, const struct command *command, uint64_t wait_ms,
                          client_is_back *is_back)
 {

@@ -23,6 +23,8 @@ typedef bool client_is_back(const struct api *, const struct command *);
 /* Schedules a command that removes a peer. After `wait_ms`, a copy of it is sent to the peer's home
  * node, unless the client has reconnected by then. */
 void delayed_removal_add(struct api *, const struct command *, uint64_t wait_ms, client_is_back *);
+/* Returns true if a removal with this peer ID and lease token is scheduled. */
+bool delayed_removal_is_pending(const struct api *, const struct command *);
 /* Sends the removals that are due. Call this about once a second. */
 void delayed_removals_send(struct api *);
 void delayed_removals_init(struct api *);
