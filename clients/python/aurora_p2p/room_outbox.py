@@ -186,7 +186,6 @@ class Outbox(Changing):
     def joined(self, member: str, link: MessageLink) -> None:
         recipient = self._recipients.setdefault(member, _Recipient(member))
         recipient.link, recipient.is_supported = link, link.is_supported
-        recipient.has_said_goodbye = False
         for number, delivery in list(recipient.pending.items()):
             if link.is_supported:
                 self._transmit(recipient, delivery)
