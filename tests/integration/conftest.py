@@ -240,6 +240,8 @@ RARELY_CHANGED = {"agents", "jobs", "messaging", "proxy", "signalling", "tooling
 # Calls and rooms depend on direct messages and groups, so these tests of messaging run in CI.
 DIRECT_MESSAGES = {"test_connect", "test_direct_order", "test_groups", "test_large_messages",
                    "test_mailbox_guards", "test_messages"}  # fmt: skip
+# A public site serves applications of other libraries, so their recipes run in CI too.
+RUN_IN_CI = DIRECT_MESSAGES | {"test_recipes"}
 
 
 def pytest_ignore_collect(collection_path, config):
@@ -280,7 +282,7 @@ def minutes_of(item):
 def reason_for_release_check(item):
     if not item.get_closest_marker("extended"):
         return None
-    if item.path.parent.name in RARELY_CHANGED and item.path.stem not in DIRECT_MESSAGES:
+    if item.path.parent.name in RARELY_CHANGED and item.path.stem not in RUN_IN_CI:
         return "tests code that rarely changes"
     if any(isinstance(value, releases.Release) and value in releases.INTERMEDIATE
            for value in parameters_of(item).values()):  # fmt: skip

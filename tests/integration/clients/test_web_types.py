@@ -67,3 +67,7 @@ def test_nodes_serve_a_declaration_of_each_original_function(node: Node) -> None
         return sorted(re.findall(r"^export (?:async )?function (\w+)", text, re.M))
 
     assert functions("d.ts") == functions("js") != []
+
+
+def test_the_relays_for_other_libraries_have_types(tmp_path: pathlib.Path) -> None:
+    check_types(tmp_path, "ice.mts", ["dom"])

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+/* observer.js - runs in a page before its recipe, and records what the page does */
+const seen = { lines: [], errors: [], connections: [], usernames: [], sent: [] };
+globalThis.seen = seen;
+
+console.log = console.warn = (...words) => seen.lines.push(words.join(' '));
+addEventListener('error', ({ message }) => seen.errors.push(message));
+addEventListener('unhandledrejection', ({ reason }) => seen.errors.push(String(reason?.stack)));
+
+const { send } = WebSocket.prototype;
+WebSocket.prototype.send = function recordAndSend(message) {
+  seen.sent.push(String(message));
+  send.call(this, message);
+};
+
+/* Records the TURN usernames of the connections that have worked. Each renewal changes them. */
+globalThis.RTCPeerConnection = new Proxy(RTCPeerConnection, {
+  construct(Original, parameters) {
+    const connection = new Original(...parameters);
+    const usernames = connection.getConfiguration().iceServers.map(({ username }) => username);
+    connection.addEventListener('connectionstatechange', () => {
+      if (connection.connectionState === 'connected') {
+        seen.usernames.push(...usernames.filter(Boolean));
+      }
+    });
+    seen.connections.push(connection);
+    return connection;
+  },
+});
+
+/* Moves the clock without running any timers, as after sleep. */
+seen.skip = (ms) => {
+  const { now } = Date;
+  Date.now = () => now() + ms;
+};
