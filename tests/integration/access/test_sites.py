@@ -31,6 +31,7 @@ SOCKETS = [
     "/peerjs?key=peerjs&id=a&token=t",
     "/y-webrtc",
     "/tracker",
+    "/trystero",
 ]
 
 
