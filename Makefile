@@ -294,8 +294,10 @@ tidy: packages all $(NO_ADDONS)
 	$(Q)tests/addons/run $(BUILD) quick
 lint: packages
 	$(Q)CPPFLAGS=$(call quoted,$(LIBRARY_CFLAGS) $(TEST_CFLAGS) $(CPPFLAGS)) tests/lint/run $(BUILD)
-reference: all # updates the generated sections of the manual
+	$(Q)tools/manual/javascript.mjs $(BUILD) --check
+reference: packages all # updates the generated sections of the manual
 	$(Q)tools/reference $(BUILD)
+	$(Q)tools/manual/javascript.mjs $(BUILD)
 site: packages
 	$(Q)PYTHONDONTWRITEBYTECODE=1 mkdocs build --strict --config-file packaging/site/mkdocs.yml \
 	    --site-dir $(call quoted,$(abspath $(BUILD)/site))

@@ -4,6 +4,7 @@
 /* Browser types, or `any` in projects that do not include them. */
 type Browser<Name extends string> =
   typeof globalThis extends Record<Name, { prototype: infer Type }> ? Type : any;
+/** The open data channel of a call. */
 export type PeerChannel = Browser<'RTCDataChannel'> & TransferMethods & {
   /**
    * The channel's connection, to which either side can add audio or video. If such a change does
@@ -24,7 +25,7 @@ export type AuroraErrorCode =
   /** Ed25519 is not available in WebCrypto: the page is not in a secure context, or the browser is
    * too old. */
   | 'no-identity'
-  /** WebAssembly is not available. Only clients before 1.3.0 throw this. */
+  /** WebAssembly is not available. Only early releases of the client throw this. */
   | 'wasm'
   /** The node could not be reached, or the connection broke. */
   | 'unreachable'
@@ -81,13 +82,17 @@ export class AuroraError extends Error {
     field?: string; status?: number; endpoint?: string; peerId?: string; retryAfterMs?: number;
     cause?: unknown;
   });
+  /** The kind of failure. Test this, and not the message. */
   readonly code: AuroraErrorCode;
   /** The name of the invalid field in the HTTP API. */
   readonly field: string | null;
+  /** The HTTP status, if a node has rejected the request. */
   readonly status: number | null;
+  /** The URL of the node that failed, if known. */
   readonly endpoint: string | null;
   /** The peer that failed, if known. */
   readonly peerId: string | null;
+  /** How long the node has asked the client to wait before it retries. */
   readonly retryAfterMs: number | null;
   /** After a room's send(): the recipients that have not confirmed the message. */
   readonly memberIds?: string[];
@@ -174,6 +179,7 @@ export interface Interaction {
 
 /** A peer as returned by /v1: see "Peer records" in docs/reference/http.md. */
 export interface PeerRecord extends Peer {
+  /** The node that holds the peer's lease. */
   home: string;
   status: 'live' | 'orphaned';
   health?: 'healthy' | 'unhealthy' | 'unknown';
@@ -183,10 +189,13 @@ export interface PeerRecord extends Peer {
   check_paused?: boolean;
   /** True for a service that is declared in a node's configuration. */
   static?: boolean;
+  /** Who signed the record: the peer itself, or its home node. */
   issued_by: 'self' | 'home';
+  /** The number of seconds until the lease expires. */
   expires_in: number | null;
   ttl_seconds: number;
   registered_at: string;
+  /** True if a lease token protects the peer. */
   has_token: boolean;
   epoch: number;
   version: number;
@@ -213,7 +222,9 @@ export interface Filter {
 }
 
 export interface DiscoverFilter extends Filter {
+  /** The maximum number of peers to return. */
   limit?: number;
+  /** Adds `reputation_hint` to each peer. */
   reputation?: boolean;
 }
 
@@ -242,7 +253,7 @@ export interface Renewed {
 
 /* --- The functions of the original client -------------------------------------------------- */
 
-/** Does nothing. */
+/** Does nothing. This is also the module's default export. */
 export function init(...ignored: unknown[]): Promise<void>;
 export default init;
 /** Registers a peer with one node. If no address is given, the node uses the one that the request
@@ -255,7 +266,9 @@ export function discovery_find_peers(endpoint: string, peerId?: string | null,
                                      archetypes?: string | string[] | null,
                                      filter?: (DiscoverFilter & DiscoverOptions) | string | null):
   Promise<Peer[]>;
+/** Renews a peer's lease. */
 export function discovery_heartbeat(endpoint: string, peerId: string): Promise<Renewed>;
+/** Returns the node's health. */
 export function discovery_health(endpoint: string): Promise<{ status: string }>;
 /** Returns a client whose peer is not registered yet. */
 export function create_discovery_client(endpoints: string | string[],
@@ -290,6 +303,7 @@ export interface ClientOptions {
   endpoints?: string | string[];
   /** The peer's id. Default: random, or the public key of the `identity`. */
   peerId?: string;
+  /** The peer's roles or service names, by which others find it. */
   archetypes?: string[];
   /**
    * The peer's address. Default: the request's source address. It is required with an identity,
@@ -301,6 +315,7 @@ export interface ClientOptions {
   port?: number;
   /** Any data about the peer, up to 8 KiB of JSON. */
   metadata?: Metadata;
+  /** A health check that the node runs on this peer. */
   check?: Check | null;
   /**
    * The peer's identity. If this is true or a name, the client calls Identity.open(), and emits
@@ -415,7 +430,9 @@ export interface ReceivedMessage {
 export interface ClientEvents {
   /** The peer's state has changed. Listeners for `*` do not get this event. */
   state: { state: ClientState; reason: string; error: AuroraError | null };
+  /** The peer has been registered. `answer` is the node's response. */
   registered: { peerId: string; endpoint: string; ttlExpires: string; answer: Registered };
+  /** The peer's lease has been renewed. */
   heartbeat: { peerId: string; endpoint: string; ttlExpires: string; answer: Renewed };
   /** The peer's lease has expired, and the client is about to register it again. */
   unknown: { peerId: string; endpoint: string };
@@ -489,8 +506,10 @@ export interface Transfer {
 }
 
 export interface TransferProgress {
+  /** How much of `totalBytes` has been transferred. */
   bytes: number;
   totalBytes: number;
+  /** The sender's description, or null. */
   description: any;
 }
 
@@ -517,6 +536,7 @@ export interface RoomOptions {
   maxBytes?: number;
 }
 
+/** The channel to another member of a room. */
 export type MemberChannel = PeerChannel & {
   /** What the other member has passed as `metadata`, or an empty object. */
   metadata: Record<string, any>;
@@ -529,6 +549,7 @@ export interface MemberEvent {
   metadata: Record<string, any>;
 }
 
+/** The events of a room, and what their listeners get. */
 export interface RoomEvents {
   /** A channel to another member has opened. A new listener also gets the current members. */
   join: MemberEvent & { channel: MemberChannel };
@@ -558,14 +579,16 @@ export interface RoomSendOptions {
   signal?: Browser<'AbortSignal'>;
 }
 
+/** This member's view of a room, as returned by joinRoom(). */
 export interface Room {
   /** This member's ID, which is random for each joinRoom(). */
   readonly memberId: string;
   /** The open channel to each other member, by its ID. */
   readonly members: ReadonlyMap<string, MemberChannel>;
-  /** Returns a function that removes the listener. */
+  /** Adds a listener, and returns a function that removes it. */
   on<Name extends keyof RoomEvents>(name: Name,
                                     listener: (event: RoomEvents[Name]) => unknown): () => void;
+  /** Removes a listener, or all listeners of the event if none is given. */
   off<Name extends keyof RoomEvents>(name: Name,
                                      listener?: (event: RoomEvents[Name]) => unknown): void;
   /**
@@ -622,6 +645,7 @@ export interface Job {
 
 type Listener<Event, Name> = (event: Event, name: Name) => unknown;
 
+/** The methods for events, which DiscoveryClient and PeerWatch have. */
 declare class Emitter<Events> {
   /**
    * Adds a listener, and returns a function that removes it. `*` stands for every event. Listeners
@@ -629,6 +653,7 @@ declare class Emitter<Events> {
    * until they have finished, for up to 10 seconds.
    */
   on<Name extends keyof Events>(name: Name, listener: Listener<Events[Name], Name>): () => void;
+  /** Adds a listener for every event. */
   on(name: '*', listener: Listener<Events[keyof Events], keyof Events>): () => void;
   /** Adds a listener for the next event only. */
   once<Name extends keyof Events>(name: Name, listener: Listener<Events[Name], Name>): () => void;
@@ -636,10 +661,13 @@ declare class Emitter<Events> {
   off(name: keyof Events | '*', listener?: Listener<any, any>): void;
 }
 
+/** Registers one peer, finds others, and connects to them. Its events are ClientEvents. */
 export class DiscoveryClient extends Emitter<ClientEvents> {
+  /** Takes the options, or only their `endpoints`. */
   constructor(options?: ClientOptions | string | string[]);
   /** Creates a client and opens its identity, without contacting a node. */
   static create(options?: ClientOptions | string | string[]): Promise<DiscoveryClient>;
+  /** Resolves once the `identity` has been opened, which determines `peerId`. */
   ready(): Promise<void>;
 
   /** The nodes' URLs. They can be replaced at any time. */
@@ -651,10 +679,13 @@ export class DiscoveryClient extends Emitter<ClientEvents> {
   address: string | null;
   port: number;
   metadata: Metadata;
+  /** The token that protects the peer's lease, or null. */
   leaseToken: string | null;
+  /** How many seconds the peer stays listed after its last heartbeat. */
   ttlSeconds: number;
   weight: number | null;
   permanent: boolean;
+  /** True if the peer has an identity, and so signs its own record. */
   readonly isSelfCertified: boolean;
   /** Why the identity requested in the options could not be opened, or null. */
   readonly vouchedBecause: AuroraError | null;
@@ -666,9 +697,10 @@ export class DiscoveryClient extends Emitter<ClientEvents> {
   /** Resolves when the peer is no longer registered. */
   readonly ended: Promise<void>;
   /** Which nodes confirmed the client's last successful write. Null before the first one, and if
-   * the node is older than 1.5.0. */
+   * the node is too old to report it. */
   readonly confirmation: Confirmation | null;
   readonly isRegistered: boolean;
+  /** True while heartbeats are sent automatically: see startHeartbeat(). */
   readonly isHeartbeating: boolean;
   /** Milliseconds until the next heartbeat; Infinity if heartbeats are off. */
   readonly nextHeartbeatMs: number;
@@ -709,9 +741,11 @@ export class DiscoveryClient extends Emitter<ClientEvents> {
           options?: { timeout?: number; signal?: Browser<'AbortSignal'> }): Promise<Peer>;
   /** Returns a peer's record, or null if the cluster does not know it. */
   peer(peerId: string): Promise<PeerRecord | null>;
+  /** Returns the health of a node, and not that of this peer. */
   health(): Promise<{ status: string }>;
   /** Sends a GET request for any path to a node, such as `/v1/members` or `/v1/status`. */
   get(path: string, options?: { signal?: Browser<'AbortSignal'> }): Promise<Record<string, any>>;
+  /** Returns a live list of the matching peers. */
   watch(wanted?: Wanted, options?: WatchOptions): PeerWatch;
 
   /**
@@ -722,12 +756,13 @@ export class DiscoveryClient extends Emitter<ClientEvents> {
   send(peerId: string, data: unknown): Promise<void>;
   /**
    * Sends a queued message: the node keeps it until the recipient has acknowledged it, for up to 7
-   * days, so the recipient may be offline. Resolves with its id, which nodes older than 1.3.0 lack.
+   * days, so the recipient may be offline. Resolves with its id, or null from an early release.
    * `key` is an idempotency key of 1 to 128 bytes, random by default, and implies `wait`. If you
    * send the same peer a key again, it gets only the first message.
    */
   send(peerId: string, data: unknown, options: { wait: true; key?: string } | { key: string }):
     Promise<{ message: string | null; state: string }>;
+  /** Sends a queued message if `wait` or `key` is set, and otherwise a direct one. */
   send(peerId: string, data: unknown, options: { wait?: boolean; key?: string }):
     Promise<{ message: string | null; state: string } | void>;
   /**
@@ -766,6 +801,7 @@ export class DiscoveryClient extends Emitter<ClientEvents> {
    * registered peer.
    */
   join(group: string, listener: (message: GroupMessage) => void): Promise<void>;
+  /** Leaves a group. */
   leave(group: string): Promise<void>;
   /**
    * Sends any JSON value of up to 1 MiB to all other members of a group. Returns the number of
@@ -825,6 +861,7 @@ export class DiscoveryClient extends Emitter<ClientEvents> {
 /* --- Watching ------------------------------------------------------------------------------ */
 
 export interface WatchOptions {
+  /** Closes the watch. */
   signal?: Browser<'AbortSignal'>;
   /** Maximum number of peers. If more match, the watch fails. Default 100,000. */
   peersMax?: number;
@@ -850,8 +887,11 @@ export type Down = {
 };
 
 export interface WatchEvents {
+  /** A peer has been added to the list. */
   up: { peer: PeerRecord };
+  /** A peer's record has changed. */
   update: { peer: PeerRecord; before: PeerRecord };
+  /** A peer has been removed from the list. */
   down: Down;
   /** The node `home` has failed or returned. This changes the status of all peers that it
    * registered in `epoch`, and an `update` event for each of them follows. A node's epoch increases
@@ -872,8 +912,10 @@ export interface WatchEvents {
   closed: { error: AuroraError | null };
 }
 
+/** The events that a loop over a watch yields. */
 type Told = Pick<WatchEvents,
                  'up' | 'update' | 'down' | 'snapshot' | 'resumed' | 'home' | 'dropped'>;
+/** An event in a loop over a watch, with its name in `type`. */
 export type WatchEvent = { [Name in keyof Told]: { type: Name } & Told[Name] }[keyof Told];
 
 /** A live list of the peers that match a filter. If its node fails, the watch continues with
@@ -918,8 +960,7 @@ export class Core {
   encode(peer: Description): { signed: Uint8Array; body: Uint8Array };
 }
 
-/** Does nothing. Kept for programs written for clients before 1.3.0, which needed a WebAssembly
- * module. */
+/** Does nothing. Kept for programs written for early clients, which needed a WebAssembly module. */
 export function loadFrom(source: ArrayBuffer | ArrayBufferView | CompiledModule): void;
 
 export {};

@@ -9,6 +9,6 @@ export interface IceConfig {
 /** Returns a site's STUN and TURN servers for PeerJS, y-webrtc, Trystero or WebTorrent, and keeps
  * them up to date. Call it once in a page. If the first request fails, the list is empty until a
  * later one succeeds.
- * @param site such as 'https://discovery.example.net'
+ * @param site the site's URL, such as 'https://discovery.example.net'
  * @param options `apiKey` is an access token, for a site that requires one */
 export function loadIceConfig(site: string, options?: { apiKey?: string }): Promise<IceConfig>;
