@@ -216,6 +216,18 @@ for (const size of [10, 100000])
     assert(result.ms > 500);
   });
 
+testRoom('a large message stops with its channel, although the call lingers', async (room) => {
+  const { anna, ben, advance } = room, channel = anna.room.members.get(ben.id);
+  const { connection } = ben.room.members.get(anna.id);
+  send(anna, bytesOf(6e6), { to: ben.id });
+  await advance(500);
+  anna.disconnect(1e6); /* so that no new call replaces this one */
+  channel.finish();
+  await advance(2800);
+  const { arrived } = connection.channels.find(({ label }) => label === 'large');
+  assert.equal(arrived.at(-1), '{"type":"cancel","id":1}');
+});
+
 const DEPARTURES = {
   leaves: ({ room }) => room.leave(),
   'is unloaded': ({ room, host }) => {

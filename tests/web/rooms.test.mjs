@@ -231,6 +231,17 @@ test('members that do not answer leave room for a newcomer', async () => {
   assert.deepEqual([...first.room.members.keys()], [late.id]);
 });
 
+test('outgoing calls that get no answer leave room for incoming ones', async () => {
+  const world = new RoomWorld(SEED), middle = world.join(undefined, 2);
+  const silent = Array.from({ length: 9 }, (_, i) => world.join(undefined, 3 + i));
+  for (const { host } of silent) host.sleep(100000); /* after their hellos have left */
+  for (const { id } of silent) middle.room.receive({ member: id, hello: true });
+  await world.clock.advance(1000);
+  const late = world.join(undefined, 1);
+  await world.clock.advance(2000);
+  assert.deepEqual([...middle.room.members.keys()], [late.id]);
+});
+
 /* --- Random histories ------------------------------------------------------------------------ */
 
 test(`each pair ends with one channel (${HISTORIES} histories from seed ${SEED})`, async () => {
