@@ -167,7 +167,7 @@ export class RoomMessages {
       /** After other errors, the message waits for the next channel.
        * @param {Error & {code?: string}} error */
       const onError = (error) =>
-        ['too-large', 'invalid'].includes(error.code ?? '') && delivery.settle(error);
+        ['too-large', 'invalid', 'cancelled'].includes(error.code ?? '') && delivery.settle(error);
       /** @type {Delivery} */
       const delivery = {
         size: payload?.size ?? 0, isLarge: Boolean(payload && !payload.small),

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import re
+import sys
 import time
 from pathlib import Path
 from typing import Any
@@ -14,8 +15,10 @@ import pytest
 
 import manual
 from cpu_share import ONE_AT_A_TIME, larger_cpu_share
+from dialogue import Program
 from harness import wait_until
-from public_lab import NAME, REQUIREMENTS, UP, public_lab
+from public_lab import NAME, REQUIREMENTS, UP, Lab, public_lab
+from releases import ROOT
 from rtc_peers import TIMEOUT_S, Runtime
 
 pytestmark = [pytest.mark.extended("needs root and browsers", minutes=2), ONE_AT_A_TIME,
@@ -30,6 +33,7 @@ class Visitor:
     def __init__(self, browser: Runtime, name: str, fragment: str = "") -> None:
         self.browser, self.name = browser, name
         page = manual.example("video-room").replace("discovery.example.net", NAME)
+        page = page.replace("const room = ", "const room = window.room = ")
         browser.server.pages[f"/{name}.html"] = f"""{page}<script>
             sessionStorage.clear();
             window.prompt = () => '{name}';
@@ -97,6 +101,15 @@ class Visitor:
         other.wait_for(f"!{screen}")
 
 
+def start_bot(lab: Lab, fragment: str) -> Program:
+    device = lab.device("bot", "home NAT")
+    variables = [f"PYTHONPATH={ROOT}/clients/python", "no_proxy=*", f"SSL_CERT_FILE={lab.roots}",
+                 f"REQUESTS_CA_BUNDLE={lab.roots}"]  # fmt: skip
+    code = manual.example("video-room-bot").replace("discovery.example.net", NAME)
+    with device.entered():
+        return Program(*device.prefix, "env", *variables, sys.executable, "-Bc", code, fragment)
+
+
 def test_visitors_with_the_same_link_share_video_and_files(tmp_path: Path) -> None:
     with public_lab(tmp_path) as lab:
         host = lab.installed_host()
@@ -117,9 +130,15 @@ def test_visitors_with_the_same_link_share_video_and_files(tmp_path: Path) -> No
                 sender.chat("<i>hello")
                 receiver.wait_for_line(f"{sender.name}: <i>hello")
                 sender.share_screen_with(receiver)
-            ben.choose_file()
-            anna.wait_for_file("ben")
-            ben.wait_for_line(f"Sent {FILE_NAME} to 1")
+            with start_bot(lab, fragment):
+                for visitor in anna, ben:
+                    visitor.wait_for("page.room.members.size === 2")
+                anna.chat("ping")
+                anna.wait_for_line("Echo: ping")
+                ben.choose_file()
+                anna.wait_for_file("ben")
+                ben.wait_for_file("Echo")
+                ben.wait_for_line(f"Sent {FILE_NAME} to 2")
             assert "browser" not in lab.request("/discover")[1]
 
             for reloading, staying in (anna, ben), (ben, anna):
