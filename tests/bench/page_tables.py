@@ -24,7 +24,7 @@ def direction(what: str, higher: str) -> str:
 
 
 def capitalized(heading: str) -> str:
-    is_program = re.match("etcd|nats-server|nginx", heading)
+    is_program = re.match("bittorrent-tracker|etcd|nats-server|nginx", heading)
     return heading if is_program else heading[:1].upper() + heading[1:]
 
 

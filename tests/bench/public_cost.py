@@ -50,6 +50,19 @@ def calling_usage(crowd: Crowd, title: str) -> Usage:
     return usage
 
 
+def steady_calls(crowd: Crowd, title: str, idle: Usage, calling: Usage) -> int:
+    """Returns the number of calls. Fails if any call has failed or any page has been dropped."""
+    failed, calls = crowd.calls(calling.began_s)
+    if failed or not calls or crowd.since(idle.began_s, "drop"):
+        raise RuntimeError(f"{title} was not steady: {crowd.troubles(idle.began_s)}")
+    progress(f"{title}: {calls:,} calls, generator {crowd.late_s(idle.began_s):.2f} s late")
+    return calls
+
+
+def call_ms(group: str, idle: Usage, calling: Usage, calls: int) -> float:
+    return 1e3 * (calling.cpu_s(group) - idle.cores(group) * calling.seconds()) / calls
+
+
 def measure(folder: pathlib.Path, pages: int, hosts: int, idle_s: float,
             is_peerserver: bool = False) -> Figures:  # fmt: skip
     title = "PeerServer" if is_peerserver else counted(hosts, "node")
@@ -63,16 +76,12 @@ def measure(folder: pathlib.Path, pages: int, hosts: int, idle_s: float,
         filled = memory_of(crowd)
         calling = calling_usage(crowd, title)
         called = memory_of(crowd)
-        failed, calls = crowd.calls(calling.began_s)
-        if failed or not calls or crowd.since(idle.began_s, "drop"):
-            raise RuntimeError(f"{title} was not steady: {crowd.troubles(idle.began_s)}")
-        progress(f"{title}: {calls:,} calls, generator {crowd.late_s(idle.began_s):.2f} s late")
+        calls = steady_calls(crowd, title, idle, calling)
     return {group: {
         "CPU per idle page (µs per second)": 1e6 * idle.cores(group) / pages,
         "memory with idle pages (MB)": filled[group] / 1e6,
         "memory growth per idle page (KB)": (filled[group] - empty[group]) / pages / 1e3,
-        "CPU per call (ms)":
-            1e3 * (calling.cpu_s(group) - idle.cores(group) * calling.seconds()) / calls,
+        "CPU per call (ms)": call_ms(group, idle, calling, calls),
         "memory growth per call (KB)": max(0, called[group] - filled[group]) / calls / 1e3,
         "memory after the calls (MB)": called[group] / 1e6,
     } for group in (SERVERS, PROXIES)}  # fmt: skip

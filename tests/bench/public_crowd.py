@@ -59,12 +59,14 @@ class Generator:
 
 
 class Crowd:
-    """Can grow to `most` pages. `on_tick` is called regularly during every wait."""
+    """Can grow to `most` pages. `on_tick` is called regularly during every wait. The pages use
+    Aurora's client, unless `is_peerjs` is set or the server is PeerServer."""
 
-    def __init__(self, site: Site, most: int) -> None:
+    def __init__(self, site: Site, most: int, is_peerjs: bool = False) -> None:
         if not PROGRAM.exists():
             raise Missing(PROGRAM, command="make bench-programs")
         self.site, self.most = site, most
+        self.is_peerjs = is_peerjs or site.is_peerserver
         self.size = 0
         self.generators: list[Generator] = []
         self.events: list[Event] = []
@@ -73,7 +75,7 @@ class Crowd:
     def launch(self, slots: int) -> Generator:
         site = self.site
         process = site.launch(
-            "pages", PROGRAM, "--server", "peerjs" if site.is_peerserver else "aurora", "--tls",
+            "pages", PROGRAM, "--server", "peerjs" if self.is_peerjs else "aurora", "--tls",
             "--endpoints", ",".join(f"{host.address}:443" for host in site.hosts),
             "--max-keepalive-ms", guide_options()["maxKeepaliveMs"], "--slots", slots,
             "--first-slot", self.size, "--total-slots", self.most, "--seed", self.size + 1,
@@ -107,7 +109,7 @@ class Crowd:
 
     def keepalive_s(self) -> float:
         """Returns the interval between an idle page's heartbeats."""
-        if self.site.is_peerserver:
+        if self.is_peerjs:
             return PEERJS_HEARTBEAT_S
         wanted_s = KEEPALIVE_S_PER_PAGE * self.size / len(self.site.living())
         return float(min(guide_options()["maxKeepaliveMs"] / 1000, max(KEEPALIVE_MIN_S, wanted_s)))

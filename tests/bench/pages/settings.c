@@ -11,7 +11,7 @@
 #define USAGE                                                                                 \
     "Usage: bench-pages --endpoints IP:PORT,... --slots N [OPTION...]\n"                      \
     "  --slots N               how many pages this process keeps open\n"                      \
-    "  --server aurora|peerjs  the kind of server, and so of client\n"                        \
+    "  --server aurora|peerjs  the protocol: Aurora's own, or that of PeerJS\n"               \
     "  --tls                   use TLS, without verifying the certificate\n"                  \
     "  --host NAME             the name in requests and handshakes\n"                         \
     "  --max-keepalive-ms N    the client's option maxKeepaliveMs (default: 10000)\n"         \
