@@ -16,6 +16,7 @@ import resource
 import shutil
 import socket
 import subprocess
+import tempfile
 from typing import Any, Iterator
 
 import npm
@@ -25,12 +26,13 @@ from loads import require
 from measure import Missing
 from own_network import own_loopback
 from public_site import is_ready
-from site_templates import TEMPLATES, haproxy, render, replaced
+from site_templates import TEMPLATES, haproxy, render, replaced, with_failover
 from wide_network import NAMESPACE, entered
 
 PAGE_NETWORK = "198.18.0.0/15"
 ROUTER = "203.0.113.254"
 ORIGIN = "https://example.net"
+SITE_NAME = "discovery.example.net"
 NODE_PORT = 4780
 FILES = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
 # Each connection takes two of HAProxy's open files.
@@ -112,7 +114,7 @@ class Host:
 
     def start_proxies(self) -> None:
         with entered(self.namespace):
-            command = ("haproxy", "-db", "-f", self.site.folder / "haproxy.cfg")
+            command = ("haproxy", "-db", "-f", self.site.folder / f"{self.name}.cfg")
             self.proxies = [self.site.launch(f"{self.name}-haproxy", *command)
                             for _ in range(self.site.proxy_count)]  # fmt: skip
 
@@ -224,13 +226,21 @@ class Site:
         files = self.authority.sign("site", names, kind=ECDSA)
         secret_file(self.folder / "site.pem", "".join(pathlib.Path(f).read_text() for f in files))
 
+    def add_failover(self, config: str, host: Host) -> str:
+        others = [other.address for other in self.hosts if other is not host]
+        if not others:
+            return config
+        sockets = self.stack.enter_context(tempfile.TemporaryDirectory())
+        config = with_failover(config, pathlib.Path(sockets), SITE_NAME, "secret", others)
+        return replaced(r"ca-file \S+", f"ca-file {self.authority.file}", config)
+
     def start_proxies(self, token: str) -> None:
         self.write_certificate()
         threads = max(1, len(os.sched_getaffinity(0)) // self.proxy_count)
         limits = f"global\n    nbthread {threads}\n    maxconn {PROXY_CONNECTIONS}"
         text = replaced(r"(?m)^global$", limits, haproxy(self.folder, token))
-        (self.folder / "haproxy.cfg").write_text(text)
         for host in self.hosts:
+            (self.folder / f"{host.name}.cfg").write_text(self.add_failover(text, host))
             host.start_proxies()
         for host in self.hosts:
             host.wait_for_port(443)
