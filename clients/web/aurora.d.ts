@@ -531,7 +531,7 @@ export interface ReceiveBytesOptions {
 
 export interface RoomOptions {
   /** Up to 1 KiB of JSON for the other members, such as a nickname. */
-  metadata?: Metadata;
+  metadata?: object;
   /** The largest message that this member accepts. Default 256 MiB. */
   maxBytes?: number;
 }

@@ -5,7 +5,7 @@ import { KEEPALIVE_MAX_MS } from './crowd.js';
 import { AuroraError } from './error.js';
 import { DEADLINE_MS, Nodes } from './nodes.js';
 import { whenPageIsCached } from './page.js';
-import { TIMEOUT_MS } from './request.js';
+import { TIMEOUT_MS, request } from './request.js';
 import { Rooms, parseRoomOptions } from './rooms.js';
 import { Subscriptions } from './subscriptions.js';
 import { stopIdleWorker, systemTimers, whenOnline } from './timers.js';
@@ -39,5 +39,10 @@ export async function joinRoom(site, name, given) {
     closing.abort();
     nodes.close();
     systemTimers.defer(stopIdleWorker);
+  }).catch(async (error) => {
+    /* Browsers hide why a WebSocket was refused, but a request shows a wrong token or origin. */
+    const { apiKey } = nodes.options;
+    if (error.code === 'no-websocket') await request(nodes.current, { path: '/v1/ice', apiKey });
+    throw error;
   });
 }

@@ -48,6 +48,8 @@ export class MessageLink {
   #channel = null;
   /** Frames that wait for the channel. @type {Set<ReturnType<typeof encodeFrame>>} */
   #frames = new Set();
+  /** True while the call lacks a network path, and after it has ended without one. */
+  isInterrupted = false;
   /** Lets the other side's channels be read. */
   start = () => {};
   #started = new Promise((resolve) => { this.start = () => resolve(null); });

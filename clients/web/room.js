@@ -228,6 +228,7 @@ export class Room extends Emitter {
     const data = { member: this.memberId, ...message };
     if (await this.#groups.publish(`${this.#group}-${id}`, data) !== 0) return;
     this.#clearUnreachable(id);
+    this.#messages.onAbsent(id);
     throw new AuroraError('unknown-peer', `${id} has left the room`, { peerId: id });
   }
 

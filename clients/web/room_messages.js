@@ -31,6 +31,7 @@ const REMEMBERED_MAX = 4096;
  * @property {Map<number, Delivery>} deliveries by message ID, in order
  * @property {MessageLink | null} link null while the member has no channel
  * @property {boolean} hasLeft its goodbye has arrived
+ * @property {boolean} [wasClosed] its last channel has closed while the network path worked
  * @property {number} progressAt the count of checks
  */
 
@@ -94,6 +95,7 @@ export class RoomMessages {
   detach(id) {
     const outbox = /** @type {Outbox} */ (this.#outboxes.get(id));
     const mayReturn = outbox.link?.supports('messages') && !outbox.hasLeft && !this.#isLeaving;
+    outbox.wasClosed = !outbox.link?.isInterrupted;
     outbox.link = null;
     for (const { cancel } of outbox.deliveries.values()) cancel();
     if (mayReturn) this.#timers.set(id, LOST_MS, () => this.#prune(id));
@@ -109,6 +111,12 @@ export class RoomMessages {
     this.#timers.clear(id);
     this.#outboxes.delete(id);
     for (const { settle } of outbox.deliveries.values()) settle(lostError(id, 'it has left'));
+  }
+
+  /** A member's inbox has no subscriber. If it has also closed its channel, it has left, and is not
+   * suspended. Firefox closes a page's WebSocket before that can say goodbye. @param {string} id */
+  onAbsent(id) {
+    if (this.#outboxes.get(id)?.wasClosed) this.onGoodbye(id);
   }
 
   /** @param {string} id */
@@ -214,7 +222,7 @@ export class RoomMessages {
     this.#isLeaving = true;
     const goodbye = { type: 'goodbye', id: ++this.#lastId }, confirmations = [];
     for (const [id, { link, deliveries }] of this.#outboxes) {
-      const isConnected = link?.connection.connectionState === 'connected';
+      const isConnected = link?.isInterrupted === false;
       for (const { isLarge, settle } of deliveries.values())
         if (isLarge || !isConnected) settle(abortedError());
       if (isConnected && link.isUsed) confirmations.push(this.#deliver(id, goodbye));

@@ -75,7 +75,7 @@ export class Call {
   }
 
   #onNegotiationChange() {
-    const { connection, error } = this.negotiation;
+    const { connection, error, state } = this.negotiation;
     if (this.isEnded) {
       this.#timers.close();
       for (const channel of this.#channels) channel.closeReason ??= error;
@@ -83,6 +83,7 @@ export class Call {
       this.#transfers?.end();
       this.#link?.close();
     } else if (connection && !this.#transfers) this.#attach(connection);
+    else if (this.#link) this.#link.isInterrupted = state === 'interrupted';
     this.#listeners.onChange(this);
   }
 

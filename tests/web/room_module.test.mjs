@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
+import { createServer } from 'node:http';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { create, endpoints, nodes, order, packageUrl, someId, until } from './support.mjs';
@@ -30,6 +31,17 @@ test('both ways to join refuse bad options', async () => {
   await assert.rejects(joinRoom('ftp://x', 'name'), { field: 'endpoint' });
   await Promise.all(['one', 'two'].map(client.joinRoom, client));
   await client.close();
+});
+
+test('a refused token is named', async () => {
+  const server = createServer(({ url }, response) => {
+    response.statusCode = url === '/health' ? 200 : 401;
+    response.end(url === '/health' ? '{}' : '{"error":"access token: invalid"}');
+  });
+  await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve));
+  await assert.rejects(joinRoom(`127.0.0.1:${server.address().port}`, 'name', { apiKey: 'x' }),
+                       { code: 'forbidden', message: /access token/ })
+    .finally(() => server.close().closeAllConnections());
 });
 
 test('a program exits after it has left, or has failed to join', async () => {

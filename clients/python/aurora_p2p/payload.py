@@ -29,7 +29,9 @@ class Payload(NamedTuple):
 def encode_payload(data: Any, description: Any = None) -> Payload:
     """Raises AuroraArgumentError."""
     description = copy_description(description)
-    if isinstance(data, JSON_TYPES):  # first, because NumPy's floats are also buffers
+    if getattr(data, "shape", None) == () and hasattr(data, "item"):
+        data = data.item()  # NumPy's numbers are also buffers, and would arrive as bytes
+    if isinstance(data, JSON_TYPES):
         return Payload(memoryview(json_text("data", data).encode()), True, description)
     try:
         memoryview(data).release()

@@ -291,6 +291,7 @@ class Room:
     async def _send(self, member: str, fields: Mapping[str, Any]) -> None:
         message = {"member": self.member_id, **fields}
         if await self._rooms.publish(self._inbox_of(member), message) == 0:
+            self._outbox.note_absence(member)
             raise AuroraRefused("room", 404, "the member has left")
 
     async def _send_signal(self, member: str, signal: Mapping[str, Any]) -> None:
@@ -411,7 +412,7 @@ class Room:
             channel.close()
             contact.changing.changed()
             self._member_of(channel.peer_id)  # so that it is forgotten last
-            self._outbox.lost(channel.peer_id)
+            self._outbox.lost(channel.peer_id, channel.close_reason)
             self._emit("leave", channel)
 
     # --- Unreachable members ---

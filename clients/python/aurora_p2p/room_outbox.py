@@ -81,6 +81,7 @@ class _Recipient:
     link: MessageLink | None = None  # None while the member has no channel
     is_supported: bool = True
     has_said_goodbye: bool = False
+    was_closed: bool = False  # a program, and not the network, has ended its last channel
     lost_tick: int = 0
     progress_tick: int = 0
     goodbye_number: int | None = None  # of our own goodbye, until it is confirmed
@@ -192,10 +193,11 @@ class Outbox(Changing):
             else:
                 self._finish(recipient, number, "unsupported")
 
-    def lost(self, member: str) -> None:
+    def lost(self, member: str, reason: AuroraLinkError | None = None) -> None:
         """Call this when the member's channel has closed."""
         if recipient := self._recipients.get(member):
             recipient.link, recipient.lost_tick, recipient.goodbye_number = None, self._tick, None
+            recipient.was_closed = reason is None or reason.code == "unavailable"
             for delivery in recipient.pending.values():
                 delivery.stop_transfer()
             if recipient.has_said_goodbye or not recipient.is_supported:
@@ -208,6 +210,13 @@ class Outbox(Changing):
             recipient.has_said_goodbye = True
             if recipient.link is None:
                 self._forget(recipient, "lost")
+
+    def note_absence(self, member: str) -> None:
+        """Call this when the member's inbox has no subscriber. If it has also closed its channel,
+        it has left. Firefox closes a page's WebSocket before that can say goodbye."""
+        recipient = self._recipients.get(member)
+        if recipient and recipient.link is None and recipient.was_closed:
+            self._forget(recipient, "lost")
 
     def _forget(self, recipient: _Recipient, code: str) -> None:
         for number in list(recipient.pending):

@@ -172,3 +172,23 @@ def test_the_references_unreliable_channel(room: Room) -> None:
             await room.send('a message channel takes an ID too');""")
     for page, other in pages, pages[::-1]:
         assert page.wait_for("own.shown") == [other.id, {"x": 1}]
+
+
+def test_a_reloaded_firefox_page_is_no_recipient(room: Room) -> None:
+    """Firefox closes the WebSocket before `pagehide`, so the page cannot say goodbye."""
+    (staying,) = room.join("chromium")
+    firefox, site = room.lab.runtime("firefox"), room.lab.node.url("")
+    firefox.server.pages["/member.html"] = f"""<script type="module">
+        import {{ joinRoom }} from '/clients/web/aurora_room.js';
+        joinRoom('{site}', '{room.name}');</script>"""
+    firefox.evaluate("""window.frame = document.body.appendChild(document.createElement('iframe'));
+        frame.src = '/member.html';""")
+    staying.wait_for("room.members.size === 1")
+    firefox.evaluate("""const { prototype } = frame.contentWindow.WebSocket;
+        prototype.send = () => {}; /* a frame's WebSocket outlasts `pagehide` */
+        frame.contentWindow.location.reload();""")
+    staying.wait_for("named('join').length === 2 && named('leave').length === 1")
+    outcome = "room.send('hi').catch(({ message }) => message)"
+    assert "no progress" not in staying.run(f"return {outcome}")
+    assert staying.run(f"return {outcome}") == staying.run("return [...room.members.keys()]")
+    firefox.evaluate("frame.remove()")

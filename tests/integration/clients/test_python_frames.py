@@ -72,6 +72,8 @@ def test_payload_is_json_or_bytes():
     for data, expected in [("\u00e9", b'"\xc3\xa9"'), (None, b"null"), ((1, True), b"[1,true]")]:
         assert encode_payload(data) == (expected, True, None)
     assert encode_payload(array.array("H", [257]), [1]) == (b"\1\1", False, [1])
+    number = type("int64", (bytes,), {"shape": (), "item": lambda _: 7})()  # as in NumPy
+    assert encode_payload(number) == (b"7", True, None)
     assert [encode_payload(bytes(size)).is_large for size in (LIMIT, LIMIT + 1)] == [False, True]
     for data in (float("nan"), {"a": b"1"}, {1}, object(), "\ud800"):
         with pytest.raises(AuroraArgumentError, match="^data: "):

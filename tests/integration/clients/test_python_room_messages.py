@@ -331,3 +331,12 @@ async def test_unknown_and_malformed_frames_are_ignored(cluster):
             link(a, b)._send_frame(frame)
         await a.send("fine")
         assert b.got == ["fine"]
+
+
+async def test_member_that_closes_and_unsubscribes_has_left_without_a_goodbye(cluster, monkeypatch):
+    monkeypatch.setattr(room_outbox, "TICK_S", 600)
+    async with members(cluster, {}, {}) as (a, b):
+        b._has_joined = False  # it publishes no goodbye, like a reloaded page in Firefox
+        await b.leave()
+        await until(lambda: not a._outbox._recipients)
+        assert await a.send("nobody is left") == []

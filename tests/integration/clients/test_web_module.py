@@ -208,3 +208,9 @@ def test_events_wait_for_their_first_listener():
 
 def test_relays_for_other_libraries_in_simulated_time():
     node_tests("ice")
+
+
+def test_the_repository_exports_what_the_package_does():
+    root, own = (json.loads((ROOT / folder / "package.json").read_text())["exports"]
+                 for folder in (".", "clients/web"))  # fmt: skip
+    assert json.loads(json.dumps(root).replace("./clients/web/", "./")) == own

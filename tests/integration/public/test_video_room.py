@@ -35,8 +35,7 @@ class Visitor:
         page = manual.example("video-room").replace("discovery.example.net", NAME)
         page = page.replace("const room = ", "const room = window.room = ")
         browser.server.pages[f"/{name}.html"] = f"""{page}<script>
-            sessionStorage.clear();
-            window.prompt = () => '{name}';
+            localStorage.nickname = '{name}';
             navigator.mediaDevices.getDisplayMedia = async () =>
               (window.shown = await navigator.mediaDevices.getUserMedia({{ video: true }}));
             </script>"""

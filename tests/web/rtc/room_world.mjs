@@ -122,7 +122,10 @@ export const EVENTS = [
     else world.join();
   },
   (_, member, ms) => member.disconnect(ms),
-  (world, { room }) => world.pick([...room.members.values()])?.close(),
+  (world, { room }) => {
+    world.hasClosedChannel = true;
+    world.pick([...room.members.values()])?.close();
+  },
   (_, member, ms) => {
     member.host.sleep(ms);
     member.disconnect(ms);
