@@ -13,6 +13,8 @@ export type PeerChannel = Browser<'RTCDataChannel'> & TransferMethods & {
   connection: Browser<'RTCPeerConnection'>;
   /** After `close`: what broke the connection, or null if a program has closed the channel. */
   closeReason?: AuroraError | null;
+  /** True if the other end has proved that it holds the private key of its `ed25519:` ID. */
+  isVerified?: boolean;
 };
 type CompiledModule =
   typeof globalThis extends { WebAssembly: { Module: { prototype: infer Type } } } ? Type : object;
@@ -62,6 +64,10 @@ export type AuroraErrorCode =
   | 'cancelled'
   /** The other side's library is too old for this. */
   | 'unsupported'
+  /** connect() with `verify`: the other end has not proved that it holds the ID's key. */
+  | 'unverified'
+  /** Somebody in the room has another password, or one side has none. */
+  | 'wrong-password'
   /** Rooms need WebCrypto, which a page has only with https:, or on localhost. */
   | 'insecure-context'
   /** For jobs: no peer matches. */
@@ -368,6 +374,8 @@ export interface ClientOptions {
   /** Whether to tell the node if each outgoing call was direct, relayed or failed, and how long it
    * took to connect. Reports contain no IDs or addresses. Default true. */
   reportCalls?: boolean;
+  /** Decides on each incoming call. A refused caller's connect() fails with `refused`. */
+  admit?: Admit;
   /**
    * How long the WebSocket may be idle before a page tests it, from 2000 (the default) to 15000.
    * The interval grows beyond 2 seconds only at a node with more than 250 pages. A higher limit
@@ -479,6 +487,8 @@ export interface ConnectOptions {
   label?: string;
   /** If false, messages may arrive out of order. Default true. */
   ordered?: boolean;
+  /** Fails with `unverified` unless the other end proves that it holds the key of its ID. */
+  verify?: boolean;
   /** How often a lost message is sent again. By default, there is no limit. */
   maxRetransmits?: number;
   /** For how many milliseconds a lost message is sent again. Excludes `maxRetransmits`. */
@@ -534,6 +544,26 @@ export interface RoomOptions {
   metadata?: object;
   /** The largest message that this member accepts. Default 256 MiB. */
   maxBytes?: number;
+  /** Keeps out everybody who lacks it, including the nodes. Use a random one, such as a UUID. */
+  password?: string;
+  /** Decides once on each other member. A refused one gets `unreachable`, and stops calling. */
+  admit?: Admit;
+}
+
+/**
+ * Decides whether a caller or member may connect, before it learns this side's addresses. It may be
+ * asynchronous, and admits by returning a truthy value. It may see a replayed offer, so grant
+ * access only on the channel.
+ */
+export type Admit = (caller: Caller) => unknown;
+
+export interface Caller {
+  /** The caller's peer ID, or the member's ID. */
+  peerId: string;
+  /** True if its offer is signed with the key of that ID. Members are never verified. */
+  isVerified: boolean;
+  /** A member's metadata, or an empty object. */
+  metadata: Record<string, any>;
 }
 
 /** The channel to another member of a room. */

@@ -7,7 +7,8 @@ import { AuroraError, invalid } from './error.js';
 import { IceServers } from './ice_servers.js';
 import { warnOfNames } from './query.js';
 import { Call } from './rtc.js';
-import { END_CLOSED, END_UNKNOWN_SESSION, parseSignal, summarize } from './signals.js';
+import { END_CLOSED, END_NOT_ADMITTED, END_UNKNOWN_SESSION, parseSignal, summarize }
+  from './signals.js';
 import { NamedTimers, onAbort } from './timers.js';
 
 /* The default timeout of connect(), and the deadline of incoming calls. */
@@ -27,6 +28,8 @@ const QUEUED_MAX = 1024;
 const STALE_MS = 5000;
 /* Older clients do not mark a first offer, so only this memory identifies their ended sessions. */
 const ENDED_MAX = 256;
+/* The `relays` of the sessions that one connect() tries. */
+const RELAY_ORDER = ['none', 'one', undefined];
 const CHANNEL_LIMITS = /** @type {const} */ (['maxRetransmits', 'maxPacketLifeTime']);
 
 /**
@@ -63,15 +66,16 @@ const CHANNEL_LIMITS = /** @type {const} */ (['maxRetransmits', 'maxPacketLifeTi
 
 /** @param {import('./aurora.js').ConnectOptions} options */
 export function parseConnectOptions(options) {
-  const { label = 'aurora', signal, ordered = true } = options;
+  const { label = 'aurora', signal, ordered = true, verify = false } = options;
   let { timeout = TIMEOUT_MS } = options;
-  warnOfNames(options, ['timeout', 'label', 'signal', 'ordered', ...CHANNEL_LIMITS]);
+  warnOfNames(options, ['timeout', 'label', 'signal', 'ordered', 'verify', ...CHANNEL_LIMITS]);
   if (typeof timeout !== 'number' || Number.isNaN(timeout)) {
     console.warn(`aurora: timeout: must be a number of milliseconds; using ${TIMEOUT_MS}`);
     timeout = TIMEOUT_MS;
   }
   if (signal && !signal.addEventListener) throw invalid('signal', 'must be an AbortSignal');
   if (typeof ordered !== 'boolean') throw invalid('ordered', 'must be true or false');
+  if (typeof verify !== 'boolean') throw invalid('verify', 'must be true or false');
   /** @type {RTCDataChannelInit} */
   const channel = { ordered };
   for (const field of CHANNEL_LIMITS) {
@@ -82,8 +86,19 @@ export function parseConnectOptions(options) {
     if ('maxRetransmits' in channel) throw invalid(field, 'cannot be combined with maxRetransmits');
     channel[field] = value;
   }
-  return { timeout, label, signal, channel };
+  return { timeout, label, signal, channel, verify };
 }
+
+/** Returns the option `admit`.
+ * @param {{admit?: import('./aurora.js').Admit}} options */
+export function admitOf({ admit }) {
+  if (admit === undefined || typeof admit === 'function') return admit;
+  throw invalid('admit', 'must be a function');
+}
+
+/** @param {string} peerId @param {string} cause */
+export const unverifiedError = (peerId, cause) =>
+  new AuroraError('unverified', `cannot verify ${peerId}: ${cause}`, { peerId });
 
 /** @param {string} peerId @param {string} session @param {{sdp?: string} | null} [description] */
 const sessionKey = (peerId, session, description) =>
@@ -104,13 +119,18 @@ export class Calls {
   #closed = null;
   #onLastCallEnd = () => {};
   #isUpdateDue = false;
+  /** Calls of `admit` that have not returned. */
+  #decisionCount = 0;
   #environment;
 
   /**
-   * @param {Omit<import('./negotiation.js').Environment, 'servers'> & {hasWebRtc?: () => boolean,
+   * @param {Omit<import('./rtc.js').Environment, 'servers'> & {hasWebRtc?: () => boolean,
    *   accepts: (peerId: string) => boolean, onChannel: (event: {peerId: string, channel: Channel,
    *   connection: RTCPeerConnection}) => void,
    *   onIncomingFailure?: (peerId: string, error: AuroraError) => void,
+   *   admit?: import('./aurora.js').Admit,
+   *   verify?: (peerId: string, signal: Signal, signature: unknown, offerSdp?: string)
+   *     => Promise<boolean> | null,
    *   pacing?: Pacing} & Pick<Platform, 'onResult'>
    *   & import('./message_link.js').LinkListeners} options
    */
@@ -159,7 +179,8 @@ export class Calls {
       if (this.#ended.size > ENDED_MAX) this.#ended.delete([...this.#ended][0]);
       if (this.#calls.size === 0) this.#onLastCallEnd();
     } else if (call.negotiation.state === 'connected')
-      for (const older of calls.slice(0, index)) older.negotiation.abandon();
+      for (const older of calls.slice(0, index))
+        if (call.mayReplace(older)) older.negotiation.abandon();
     this.#scheduleUpdate();
   }
 
@@ -244,6 +265,9 @@ export class Calls {
     const { peerId, options } = request;
     if (this.#closed) throw new AuroraError('aborted', `${peerId}: closed`);
     if (options.signal?.aborted) throw new AuroraError('aborted', `${peerId}: cancelled`);
+    if (options.verify && request.call?.trust.isVerified === false)
+      throw unverifiedError(peerId, 'its answer has no valid signature; a library may be older ' +
+        'than 1.11.0 or lack Ed25519, or somebody else has answered');
     if (request.call?.isEnded || request.channel?.readyState === 'closed') this.#retry(request);
     const call = this.#callFor(request);
     if (call !== request.call) {
@@ -273,12 +297,14 @@ export class Calls {
   }
 
   /** Returns the call to use or to wait for, which may be a new one. @param {Request} request */
-  #callFor({ peerId, relays }) {
-    for (const call of this.#callsWith(peerId)) {
+  #callFor({ peerId, relays, options }) {
+    const usable = () => this.#callsWith(peerId)
+      .filter(({ trust }) => !options.verify || trust.isVerified !== false);
+    for (const call of usable()) {
       if (call.acceptsChannel) return call;
       if (call.negotiation.isRestartIgnored) call.negotiation.abandon();
     }
-    const existing = this.#callsWith(peerId).filter((call) => !call.isIdle).at(-1);
+    const existing = usable().filter((call) => !call.isIdle).at(-1);
     if (existing) return existing;
     const session = this.#environment.timers.random().toString(36).slice(2);
     const call = this.#add({ peerId, session, isCaller: true, relays });
@@ -288,11 +314,25 @@ export class Calls {
 
   /* --- Incoming messages --------------------------------------------------------------------- */
 
-  /** @param {string} peerId @param {{session: string}} received */
+  /** @param {string} peerId @param {string} session */
+  #find(peerId, session) {
+    return this.#callsWith(peerId).find(({ negotiation }) => negotiation.session === session);
+  }
+
+  /** @param {string} peerId @param {{session: string, signature?: unknown}} received */
   receive(peerId, received) {
-    const signal = parseSignal(received), { session } = signal;
-    const call = this.#callsWith(peerId).find(({ negotiation }) => negotiation.session === session);
-    if (call) call.negotiation.receive(signal);
+    const signal = parseSignal(received);
+    const offerSdp = this.#find(peerId, signal.session)?.trust.offerSdp;
+    const verifying = this.#environment.verify?.(peerId, signal, received.signature, offerSdp);
+    if (verifying) verifying.then((isVerified) => this.#handle(peerId, { ...signal, isVerified }));
+    else this.#handle(peerId, signal);
+  }
+
+  /** @param {string} peerId @param {Signal} signal */
+  #handle(peerId, signal) {
+    const { session } = signal, call = this.#find(peerId, session);
+    if (signal.description) this.#scheduleUpdate(); /* it may fail a connect() with `verify` */
+    if (call) call.receive(signal);
     else if (signal.description) {
       const end = this.#refusalOf(peerId, signal);
       if (end) this.#environment.transport.notify(peerId, { session, end });
@@ -302,14 +342,53 @@ export class Calls {
 
   /** @param {string} peerId @param {Signal} signal @returns {string | null} */
   #refusalOf(peerId, { session, description, round = 1 }) {
-    const { accepts, hasWebRtc } = this.#environment;
+    const { accepts, admit, hasWebRtc } = this.#environment;
     if (this.#closed) return END_CLOSED;
     if (description?.type !== 'offer' || round > 1
         || this.#ended.has(sessionKey(peerId, session, description))) return END_UNKNOWN_SESSION;
     if (hasWebRtc?.() === false) return 'WebRTC is not available';
-    if ([...this.#requests].some((request) => request.peerId === peerId)) return null;
-    if (!accepts(peerId)) return 'not accepting connections';
-    return this.#unfinished.size < UNFINISHED_MAX + QUEUED_MAX ? null : 'too many incoming calls';
+    const isCrossing = [...this.#requests].some((request) => request.peerId === peerId);
+    if (!isCrossing && !accepts(peerId)) return 'not accepting connections';
+    return this.isFull && (admit || !isCrossing) ? 'too many incoming calls' : null;
+  }
+
+  /** A decision counts until `admit` returns, although its call may end sooner. */
+  get isFull() {
+    return this.#decidedCount + this.#decisionCount >= UNFINISHED_MAX + QUEUED_MAX;
+  }
+
+  /** The unfinished incoming calls that do not wait for `admit`. */
+  get #decidedCount() {
+    return [...this.#unfinished.keys()].filter((call) => !call.isAwaitingDecision).length;
+  }
+
+  /** Calls `admit`, and never rejects. @param {string} peerId @returns {Promise<boolean>} */
+  async decide(peerId, isVerified = false) {
+    const { admit } = this.#environment;
+    this.#decisionCount++;
+    try {
+      return Boolean(await admit?.({ peerId, isVerified, metadata: {} }));
+    } catch (error) {
+      console.error(`aurora: refusing ${peerId}, because admit has failed:`, error);
+      return false;
+    } finally {
+      this.#decisionCount--;
+    }
+  }
+
+  /** @param {Call} call incoming @param {Call[]} unfinished the caller's others */
+  async #awaitDecision(call, unfinished) {
+    const { negotiation, trust: { isVerified } } = call;
+    /** @param {Call} one */
+    const rank = (one) => RELAY_ORDER.indexOf(one.negotiation.relays);
+    /* One connect() may need three sessions, and `admit` may ask a person. */
+    const earlier =
+      unfinished.find((other) => other.trust.isVerified === isVerified && rank(other) < rank(call));
+    call.isAwaitingDecision = true;
+    call.decision = earlier?.decision ?? this.decide(negotiation.peerId, isVerified);
+    if (!await call.decision) negotiation.end(null, END_NOT_ADMITTED);
+    call.isAwaitingDecision = false;
+    this.#scheduleUpdate();
   }
 
   /** @param {string} peerId @param {Signal} offer the first of a session */
@@ -322,23 +401,25 @@ export class Calls {
       return;
     }
     crossing?.abandon();
-    /* An older client would take any further offer of the previous session for a new call. */
-    const replaced = offer.round === undefined ? calls
-      : calls.filter((call) => this.#unfinished.has(call)).slice(0, 1 - UNFINISHED_PER_PEER_MAX);
-    for (const { negotiation } of replaced) negotiation.abandon();
-
     const { session, relays } = offer;
+    const unfinished = calls.filter((one) => this.#unfinished.has(one));
     const call = this.#add({ peerId, session, isCaller: false, relays });
     const timers = new NamedTimers(this.#environment.timers);
     timers.set('deadline', TIMEOUT_MS, () => call.negotiation.abandon(END_UNKNOWN_SESSION));
     this.#unfinished.set(call, timers);
-    call.negotiation.receive(offer);
-    this.#scheduleUpdate();
+    call.receive(offer);
+    if (this.#environment.admit) this.#awaitDecision(call, unfinished);
+
+    /* An older client would take any further offer of the previous session for a new call. */
+    const isOlder = offer.round === undefined;
+    const replaceable = (isOlder ? calls : unfinished).filter((other) => call.mayReplace(other));
+    const replaced = isOlder ? replaceable : replaceable.slice(0, 1 - UNFINISHED_PER_PEER_MAX);
+    for (const { negotiation } of replaced) negotiation.abandon();
   }
 
   /** How many calls are being set up, or wait for that. */
   get setupCount() {
-    return this.#unfinished.size + this.#requests.size;
+    return this.#decidedCount + this.#requests.size;
   }
 
   #startQueuedCalls() {
@@ -346,11 +427,12 @@ export class Calls {
     const limit = pacing ? pacing.setupsMax - this.#requests.size : UNFINISHED_MAX;
     let started = unfinished.filter(([call]) => call.negotiation.state !== 'queued');
     for (const entry of unfinished) {
-      const [{ negotiation }, timers] = entry;
-      if (negotiation.state !== 'queued') continue;
+      const [call, timers] = entry, { negotiation } = call;
+      if (negotiation.state !== 'queued' || call.isAwaitingDecision) continue;
       if (started.length >= limit) {
         /* A caller's session with more relays must not wait behind the one that it has given up. */
-        const replaced = started.find(([call]) => call.negotiation.peerId === negotiation.peerId)
+        const replaced = started.find(([other]) =>
+          other.negotiation.peerId === negotiation.peerId && call.mayReplace(other))
           ?? started.find(([, itsTimers]) => !itsTimers.has('stale'));
         if (!replaced) continue;
         replaced[0].negotiation.abandon(END_UNKNOWN_SESSION);
@@ -386,9 +468,9 @@ export class Calls {
    * @param {boolean} isLast whether the application has sent everything. Closing the connection is
    *   then better than a message through the nodes, which could overtake that data. */
   sayGoodbye(isLast) {
-    for (const { negotiation: { peerId, session, connection } } of this.#all)
+    for (const { negotiation: { peerId, session, connection }, trust } of this.#all)
       if (isLast && connection) Object.getPrototypeOf(connection).close.call(connection);
-      else this.#environment.transport.notify(peerId, { session, end: END_UNKNOWN_SESSION });
+      else trust.notify(peerId, { session, end: END_UNKNOWN_SESSION });
   }
 
   /** Resolves when sent data has arrived, and all calls have ended. @returns {Promise<void>} */

@@ -2,16 +2,18 @@
 /* client.js - DiscoveryClient, the complete client, with messages and WebRTC channels between
  * peers */
 import { reportCall } from './call_reports.js';
-import { Calls, parseConnectOptions } from './calls.js';
+import { Calls, admitOf, parseConnectOptions, unverifiedError } from './calls.js';
 import { AuroraError, faultOf, invalid, isNodeFault } from './error.js';
 import { refuseGenerator } from './events.js';
 import { postAtExit } from './exit.js';
 import { Handled } from './handled.js';
 import { Inbox } from './inbox.js';
 import { whenPageIsCached } from './page.js';
+import { inOrder, withProtection } from './protection.js';
 import { checkNames } from './query.js';
 import { Receiver } from './receiving.js';
 import { Rooms, parseRoomOptions } from './rooms.js';
+import { publicKeyOf, signSignal, verifySignal } from './signatures.js';
 import { clearTimer, msOf, onAbort, setTimer, systemTimers, whenOnline, within }
   from './timers.js';
 import { Working } from './working.js';
@@ -38,18 +40,7 @@ export class DiscoveryClient extends Working {
       this.#reportsCalls && reportCall(this.socket ?? this.nodes.ofGroups, result),
   };
   #rooms = new Rooms(this.subscriptions, this.#platform);
-  #calls = new Calls({
-    ...this.#platform,
-    transport: {
-      ownId: () => this.peerId,
-      send: (peerId, rtc) => this.#sendSignal(peerId, rtc),
-      notify: (peerId, rtc) => this.tell(peerId, { rtc }),
-      fetchServers: this.#platform.fetchServers,
-    },
-    hasWebRtc,
-    accepts: () => this.hears('connection'),
-    onChannel: (event) => this.emit('connection', event),
-  });
+  #calls;
   #inbox;
   #receiver;
   /** The lease token at close(). @type {string | null | undefined} */
@@ -67,8 +58,10 @@ export class DiscoveryClient extends Working {
   constructor(given) {
     const isAddress = typeof given === 'string' || Array.isArray(given) || given instanceof URL;
     const options = isAddress ? { endpoints: given } : given ?? {};
+    admitOf(options); /* throws before the client has any listeners */
     super(options);
     this.#reportsCalls = options.reportCalls ?? true;
+    this.#calls = this.#createCalls(options);
     const handled = new Handled();
     const open = async () => {
       /* A peer with a random id is never restarted, and needs to store nothing. */
@@ -95,6 +88,31 @@ export class DiscoveryClient extends Working {
       else if (said.message !== undefined) this.#inbox.add(socket, said);
       else if (this.#receiver.isActive) this.#receiver.add(socket, said);
       else this.emit('message', said);
+    });
+  }
+
+  /** @param {import('./aurora.js').ClientOptions} options */
+  #createCalls(options) {
+    const plain = {
+      send: (peerId, rtc) => this.#sendSignal(peerId, rtc),
+      notify: (peerId, rtc) => this.tell(peerId, { rtc }),
+    };
+    const sign = async (peerId, signal, offerSdp) =>
+      (this.identity ? signSignal(this.identity, peerId, signal, offerSdp) : signal);
+    const enqueue = inOrder();
+    return new Calls({
+      ...this.#platform,
+      transport: {
+        ...options.identity ? withProtection(plain, sign) : plain,
+        ownId: () => this.peerId,
+        fetchServers: this.#platform.fetchServers,
+      },
+      hasWebRtc,
+      accepts: () => this.hears('connection'),
+      admit: options.admit,
+      verify: (peerId, signal, signature, offerSdp) => (publicKeyOf(peerId)
+        ? enqueue(verifySignal(peerId, this.peerId, signal, signature, offerSdp)) : null),
+      onChannel: (event) => this.emit('connection', event),
     });
   }
 
@@ -243,6 +261,8 @@ export class DiscoveryClient extends Working {
   async connect(peerId, given = {}) {
     if (!hasWebRtc()) throw new AuroraError('no-webrtc', 'RTCPeerConnection is not available');
     const options = parseConnectOptions(given);
+    if (options.verify && !publicKeyOf(peerId))
+      throw unverifiedError(peerId, 'its ID is not a public key, such as ed25519:...');
     if (this.isHeartbeating && this.#calls.isConnectedTo(peerId))
       return this.#calls.connect(peerId, options);
     const startedAt = performance.now();

@@ -3,6 +3,7 @@
  *
  * Each video track adds about 5 KB to Chromium's descriptions, even after its removal, and nodes
  * accept only 64 KiB in a room or from a visitor. The media sections are almost identical. */
+import { base64Of, bytesOfBase64 } from './encoding.js';
 
 /* The descriptions of a call with a camera and a shared screen stay below this. */
 const PLAIN_MAX_CHARS = 16384;
@@ -30,8 +31,7 @@ export async function compress(signal) {
   if (sdp.length <= PLAIN_MAX_CHARS || sdp.length > DESCRIPTION_MAX_CHARS) return signal;
   try {
     const stream = new Response(sdp).body?.pipeThrough(new streams.CompressionStream('deflate'));
-    const bytes = new Uint8Array(await new Response(stream).arrayBuffer());
-    const deflated = btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''));
+    const deflated = base64Of(new Uint8Array(await new Response(stream).arrayBuffer()));
     return { ...signal, description: /** @type {Description} */ ({ type, deflated }) };
   } catch {
     return signal; /* an older browser; the node may well accept the plain text */
@@ -46,8 +46,8 @@ export async function decompress(description) {
   let at = 0, sdp = '';
   const reader = new ReadableStream({
     pull(controller) {
-      const chunk = atob(deflated.slice(at, at += CHUNK_CHARS));
-      if (chunk) controller.enqueue(Uint8Array.from(chunk, (char) => char.charCodeAt(0)));
+      const chunk = bytesOfBase64(deflated.slice(at, at += CHUNK_CHARS));
+      if (chunk.length > 0) controller.enqueue(chunk);
       else controller.close();
     },
   }).pipeThrough(new streams.DecompressionStream('deflate'))

@@ -3,7 +3,7 @@
  *
  * The private key is not extractable: scripts in the page can sign with it, but cannot copy it.
  * IndexedDB stores the CryptoKey object, not the key's bytes. */
-import { hexOf } from './encoding.js';
+import { bytesOfHex, hexOf } from './encoding.js';
 import { AuroraError } from './error.js';
 import { webCrypto } from './host.js';
 
@@ -102,7 +102,7 @@ export class Identity {
 /** @param {Identity} identity @returns {Promise<string>} */
 export async function leaseTokenOf(identity) {
   const signature = await identity.sign(new TextEncoder().encode('lease'));
-  const bytes = Uint8Array.from(signature.match(/../g) ?? [], (pair) => parseInt(pair, 16));
+  const bytes = bytesOfHex(signature);
   const digest = await (await subtle()).digest('SHA-256', bytes);
   return hexOf(new Uint8Array(digest)).slice(0, 32);
 }

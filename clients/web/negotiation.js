@@ -36,14 +36,8 @@ const TRACKS_POLL_MS = 1000;
  * @typedef {import('./signals.js').Description} Description
  * @typedef {import('./signals.js').Signal} Signal
  *
- * @typedef {object} Transport
- * @property {() => string} ownId
- * @property {(peerId: string, signal: Signal) => Promise<unknown>} send
- * @property {(peerId: string, signal: Signal) => void} notify sends at once, or not at all
- * @property {() => Promise<any>} fetchServers
- *
  * @typedef {object} Environment
- * @property {Transport} transport
+ * @property {import('./call_trust.js').CallTrust} transport
  * @property {typeof import('./timers.js').systemTimers} timers
  * @property {(configuration: RTCConfiguration) => RTCPeerConnection} createConnection
  * @property {import('./ice_servers.js').IceServers} servers
@@ -68,7 +62,8 @@ const TRACKS_POLL_MS = 1000;
  *    control of ICE, whereas Chromium leaves it with the caller.
  * 4. A message that cannot be sent never ends a connection that has a path. The application gets
  *    an `error` event instead. A description that is too large is given up, and others repeated.
- * 5. A connection never outlives its other half, which its fingerprint identifies.
+ * 5. A connection never outlives its other half, which its fingerprint identifies. But a protected
+ *    call ignores other connections' descriptions, which a node may have obtained itself.
  * 6. The callee's application gets the connection with the first channel. An offer that overtakes
  *    that channel waits for it, or the application would miss the offer's `track` events.
  * 7. Firefox ends the call if a restart finds no path, even while the old path works, and allows
@@ -262,7 +257,8 @@ export class Negotiation {
       if (isOffer && sentRound === next - 1 && this.#answer)
         this.#transmit([this.#answer, ...this.#candidates]);
     } else if (next > 1 && received.fingerprint !== last.fingerprint) {
-      if (received.fingerprint) this.abandon(END_UNKNOWN_SESSION);
+      if (received.fingerprint && !this.#environment.transport.isProtected)
+        this.abandon(END_UNKNOWN_SESSION);
     } else if (!isOffer) {
       if (round === next && this.#offer) await this.#onAnswer(this.#offer, description);
     } else if (round > next || (this.#offer && (hasPriority || next === 1))) this.repeat();

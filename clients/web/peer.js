@@ -21,7 +21,8 @@ const NO_ADDRESS = 'unreachable.invalid';
 const OPTIONS = ['endpoints', 'endpoint', 'peerId', 'archetypes', 'address', 'port', 'metadata',
                  'check', 'identity', 'heartbeatMs', 'ttlSeconds', 'timeoutMs', 'deadlineMs',
                  'answerMaxBytes', 'apiKey', 'apiKeyFile', 'protect', 'leaseToken', 'tokenStorage',
-                 'leaveWithPage', 'wait', 'weight', 'permanent', 'reportCalls', 'maxKeepaliveMs'];
+                 'leaveWithPage', 'wait', 'weight', 'permanent', 'reportCalls', 'maxKeepaliveMs',
+                 'admit'];
 
 /** The part of a client that manages its peer's description. */
 export class Peer extends Finder {

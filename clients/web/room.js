@@ -7,9 +7,10 @@ import { encodeText } from './encoding.js';
 import { AuroraError, isNodeFault } from './error.js';
 import { Emitter, reported } from './events.js';
 import { links } from './message_link.js';
+import { inOrder, withProtection } from './protection.js';
 import { RoomMessages, remember } from './room_messages.js';
 import { RoomStreams } from './room_streams.js';
-import { END_UNKNOWN_SESSION } from './signals.js';
+import { END_NOT_ADMITTED, END_UNKNOWN_SESSION } from './signals.js';
 import { NamedTimers } from './timers.js';
 
 const LABEL = 'aurora-room';
@@ -37,12 +38,22 @@ const RETRIES_MAX = 3;
 const STALE_MS = 15000;
 /* As for a channel's messages, in held_events.js. */
 const HELD_COUNT_MAX = 4096;
+/* Anybody who knows the room's group can cause reports of wrong passwords, and their replies. */
+const MISMATCHES_MAX = 8;
+const MISMATCH_MS = 120000;
 export const METADATA_MAX_BYTES = 1024;
 
 /**
  * @typedef {import('./rtc.js').Channel & {metadata?: object}} Channel
  * @typedef {import('./message_link.js').MessageLink} MessageLink
- * @typedef {{metadata?: object, maxBytes: number}} Options
+ * @typedef {{metadata?: object, maxBytes: number, admit?: import('./aurora.js').Admit,
+ *   cipher?: ReturnType<typeof import('./room_cipher.js').createCipher>}} Options
+ *
+ * @typedef {object} Profile what we remember of a member, also while it has no channel
+ * @property {Record<string, any>} metadata
+ * @property {Promise<unknown>} [decision] of our `admit`
+ * @property {boolean} [isAdmitted] undefined until that decision
+ * @property {boolean} [hasRefused] its `admit` has refused us
  *
  * @typedef {object} Groups a member's access to the nodes
  * @property {(group: string, data: object) => Promise<number>} publish returns the subscribers
@@ -76,8 +87,12 @@ export class Room extends Emitter {
   #outgoing = new Map();
   /** The members that we call as soon as there are fewer setups. @type {Set<string>} */
   #waiting = new Set();
-  /** By member. @type {Map<string, object>} */
-  #metadata = new Map();
+  /** @type {Map<string, Profile>} */
+  #profiles = new Map();
+  /** IDs that have recently shown another password. @type {Map<string, AuroraError>} */
+  #mismatches = new Map();
+  #hasMismatched = false;
+  #enqueue = inOrder();
   /** Messages that wait for a listener. @type {{event: object, size: number}[]} */
   #held = [];
   #heldBytes = 0;
@@ -93,12 +108,14 @@ export class Room extends Emitter {
   #calls;
   #messages;
   #options;
+  #transport;
+  #sayGoodbye;
 
   /** @param {string} group @param {string} memberId @param {Groups} groups
    * @param {import('./calls.js').Platform} platform @param {Options} [options] */
   constructor(group, memberId, groups, platform, options = { maxBytes: Infinity }) {
     super();
-    const { metadata } = options;
+    const { metadata, admit, cipher } = options;
     this.memberId = memberId;
     this.#group = group;
     this.#groups = groups;
@@ -106,17 +123,25 @@ export class Room extends Emitter {
     this.#timers = new NamedTimers(platform.timers);
     this.#options = options;
     this.#messages = new RoomMessages(platform.timers, options.maxBytes, this.#hold.bind(this));
+    const plain = { send: groups.publish, notify: groups.notify, prepare: undefined };
+    this.#transport = cipher ? withProtection(plain, cipher.seal) : plain;
+    const { notify, prepare } = this.#transport;
+    const goodbye = { member: memberId, goodbye: true };
+    this.#sayGoodbye = prepare?.(group, goodbye) ?? (() => notify(group, goodbye));
     this.#calls = new Calls({
       ...platform,
       transport: {
         ownId: () => memberId,
         send: (id, rtc) => this.#sendTo(id, rtc.round === 1 ? { rtc, metadata } : { rtc }),
-        notify: (id, rtc) => groups.notify(`${group}-${id}`, { member: memberId, rtc }),
+        notify: (id, rtc) => notify(`${group}-${id}`, { member: memberId, rtc }),
+        prepare: prepare && ((id, rtc) => prepare(`${group}-${id}`, { member: memberId, rtc })),
+        isSealed: Boolean(cipher),
         fetchServers: platform.fetchServers,
       },
       /* Every departure ends with a call to an empty inbox, which is no failure. */
       onResult: (result) => result.error?.code !== 'unknown-peer' && platform.onResult?.(result),
       accepts: (id) => id < memberId,
+      admit: admit && (({ peerId }) => this.#decide(peerId, admit)),
       onChannel: ({ peerId, channel }) => {
         if (channel.label === LABEL && peerId < memberId) this.#add(peerId, channel);
       },
@@ -136,7 +161,8 @@ export class Room extends Emitter {
    * @param {string} name @param {(event: any, name: string) => any} listener */
   on(name, listener, isOnce = false) {
     const current = name === 'join' ? [...this.members].map(([id, channel]) => [id, { channel }])
-      : name === 'unreachable' ? [...this.#unreachable].map(([id, error]) => [id, { error }])
+      : name === 'unreachable' ? [...this.#unreachable, ...this.#mismatches]
+        .map(([id, error]) => [id, { error }])
         : name === 'stream' ? this.#streams.current : [];
     for (const [id, fields] of /** @type {[string, object][]} */ (current)) {
       (async () => listener(this.#eventOf(id, fields), name))().catch(reported);
@@ -148,7 +174,7 @@ export class Room extends Emitter {
 
   /** @param {string} memberId @param {object} fields */
   #eventOf(memberId, fields) {
-    const metadata = this.members.get(memberId)?.metadata ?? this.#metadata.get(memberId) ?? {};
+    const metadata = (this.members.get(memberId) ?? this.#profiles.get(memberId))?.metadata ?? {};
     return { memberId, metadata, ...fields };
   }
 
@@ -219,14 +245,10 @@ export class Room extends Emitter {
     return { hello: true, metadata: this.#options.metadata };
   }
 
-  #sayGoodbye() {
-    this.#groups.notify(this.#group, { member: this.memberId, goodbye: true });
-  }
-
   /** @param {string} id @param {object} message */
   async #sendTo(id, message) {
     const data = { member: this.memberId, ...message };
-    if (await this.#groups.publish(`${this.#group}-${id}`, data) !== 0) return;
+    if (await this.#transport.send(`${this.#group}-${id}`, data) !== 0) return;
     this.#clearUnreachable(id);
     this.#messages.onAbsent(id);
     throw new AuroraError('unknown-peer', `${id} has left the room`, { peerId: id });
@@ -243,7 +265,7 @@ export class Room extends Emitter {
   async greet() {
     let delayMs = HELLO_MS * (0.75 + this.#clock.random() / 2);
     try {
-      await this.#groups.publish(this.#group, { member: this.memberId, ...this.#hello });
+      await this.#transport.send(this.#group, { member: this.memberId, ...this.#hello });
       this.#helloFailureCount = 0;
     } catch (error) {
       delayMs = this.#retryMs(this.#helloFailureCount++);
@@ -253,23 +275,45 @@ export class Room extends Emitter {
     }
   }
 
-  /** @param {any} message from the room's group, or from our inbox @internal */
-  receive(message) {
-    const { member: id, hello, goodbye, metadata, rtc } = message ?? {};
-    if (this.#left || typeof id !== 'string' || !MEMBER_ID.test(id) || id === this.memberId) return;
-    const text = JSON.stringify(metadata) ?? '';
-    if (text[0] === '{' && encodeText(text).length <= METADATA_MAX_BYTES)
-      remember(this.#metadata, id, JSON.parse(text));
+  /** @param {any} message @param {string} group the room's, or our inbox @internal */
+  receive(message, group) {
+    const id = message?.member, { cipher } = this.#options;
+    if (typeof id !== 'string' || !MEMBER_ID.test(id) || id === this.memberId) return;
+    if (cipher)
+      this.#enqueue(cipher.open(group, message))
+        .then((opened) => this.#handle(id, opened), () => this.#onMismatch(id));
+    else if (message.sealed === undefined) this.#handle(id, message);
+    else this.#onMismatch(id);
+  }
+
+  /** @param {string} id @param {any} message */
+  #handle(id, message) {
+    if (this.#left) return;
+    const { hello, goodbye, refused, metadata, rtc } = message ?? {};
+    if (hello === true || rtc?.round === 1) this.#profileOf(id, metadata);
+    if (refused === true || rtc?.end === END_NOT_ADMITTED) this.#onRefused(id);
     if (goodbye === true) this.#messages.onGoodbye(id);
     else if (typeof rtc?.session === 'string') {
       if (rtc.description) this.#expectChannel(id);
       if (rtc.end === END_UNKNOWN_SESSION && this.members.has(id))
-        this.#timers.set(`${id} ${rtc.session}`, GOODBYE_MS, () => this.#calls.receive(id, rtc));
+        this.#timers.set(`${id} ${rtc.session} ${rtc.fingerprint}`, GOODBYE_MS,
+                         () => this.#calls.receive(id, rtc));
       else this.#calls.receive(id, rtc);
     } else if (hello === true && !this.members.has(id)) {
       this.#contactOf(id).hasGreeted = true;
       this.#contact(id);
     }
+  }
+
+  /** The first metadata stays, because `admit` may have relied on it.
+   * @param {string} id @param {unknown} [metadata] @returns {Profile} */
+  #profileOf(id, metadata) {
+    const text = JSON.stringify(metadata) ?? '';
+    const isValid = text[0] === '{' && encodeText(text).length <= METADATA_MAX_BYTES;
+    const profile = this.#profiles.get(id) ?? { metadata: isValid ? JSON.parse(text) : {} };
+    remember(this.#profiles, id, profile);
+    this.#mismatches.delete(id);
+    return profile;
   }
 
   /** @param {string} id */
@@ -285,8 +329,9 @@ export class Room extends Emitter {
     const contact = this.#contactOf(id);
     if (contact.isBusy) return;
     this.#timers.clear(id);
-    this.#expectChannel(id);
     const isCaller = this.memberId < id;
+    if (!this.#mayContact(id, contact, isCaller)) return;
+    this.#expectChannel(id);
     if (isCaller && !this.#takeTurn(id, !contact.hasGreeted)) return;
     Object.assign(contact, { isBusy: true, hasGreeted: false });
     try {
@@ -322,6 +367,10 @@ export class Room extends Emitter {
   /** @param {string} id @param {Contact} contact @param {AuroraError} error */
   #onFailure(id, contact, error) {
     if (this.#left || this.members.has(id)) return;
+    if (this.#profiles.get(id)?.hasRefused) {
+      this.#contacts.delete(id);
+      return;
+    }
     if (error.code === 'unknown-peer' && !contact.hasGreeted) this.#contacts.delete(id);
     else this.#contactLater(id);
     if (this.memberId < id) this.#probe(id, error); /* a failed hello is the fault of a node */
@@ -341,7 +390,7 @@ export class Room extends Emitter {
     if (this.#left) return;
     const older = this.members.get(id);
     if (older) this.#remove(id, older);
-    channel.metadata = this.#metadata.get(id) ?? {};
+    channel.metadata = this.#profileOf(id).metadata;
     this.members.set(id, channel);
     this.#clearUnreachable(id);
     this.#timers.set(id, STABLE_MS, () => this.#contacts.delete(id));
@@ -364,6 +413,63 @@ export class Room extends Emitter {
     this.emit('leave', event);
   }
 
+  /* --- Admission and passwords --------------------------------------------------------------- */
+
+  /** Calls `admit` once for each member.
+   * @param {string} peerId @param {import('./aurora.js').Admit} admit */
+  async #decide(peerId, admit) {
+    const profile = this.#profileOf(peerId), { metadata } = profile;
+    let isAdmitted = false;
+    try {
+      profile.decision ??= (async () => admit({ peerId, isVerified: false, metadata }))();
+      return isAdmitted = Boolean(await profile.decision);
+    } finally {
+      profile.isAdmitted = isAdmitted;
+    }
+  }
+
+  /** Returns false if either side has refused the other, or we have to decide before we call.
+   * @param {string} id @param {Contact} contact @param {boolean} isCaller */
+  #mayContact(id, contact, isCaller) {
+    const { isAdmitted, hasRefused } = this.#profileOf(id);
+    const mustDecide = isCaller && this.#options.admit && isAdmitted === undefined;
+    if (!hasRefused && isAdmitted !== false && !mustDecide) return true;
+    this.#waiting.delete(id);
+    if (isAdmitted === false) this.#sendTo(id, { refused: true }).catch(() => {});
+    if (hasRefused || !mustDecide || this.#calls.isFull) this.#contacts.delete(id);
+    else {
+      contact.isBusy = true;
+      this.#calls.decide(id).then(() => {
+        contact.isBusy = false;
+        if (!this.#left) this.#contact(id);
+      });
+    }
+    return false;
+  }
+
+  /** @param {string} id a member whose `admit` has refused us */
+  #onRefused(id) {
+    const profile = this.#profileOf(id);
+    if (profile.hasRefused || this.members.has(id)) return;
+    profile.hasRefused = true;
+    this.#unreachable.delete(id);
+    this.#probe(id, new AuroraError('refused', `${id}: ${END_NOT_ADMITTED}`, { peerId: id }));
+  }
+
+  /** Nothing proves the ID of a message that we cannot open, so this touches no member's state.
+   * @param {string} id */
+  #onMismatch(id) {
+    const isKnown = [this.#profiles, this.members, this.#mismatches].some((map) => map.has(id));
+    if (this.#left || isKnown || this.#mismatches.size >= MISMATCHES_MAX) return;
+    const error = new AuroraError('wrong-password', `${id} does not have the same password`);
+    this.#mismatches.set(id, error);
+    this.#timers.set(`password ${id}`, MISMATCH_MS, () => this.#mismatches.delete(id));
+    if (!this.#hasMismatched) console.warn(`aurora: cannot connect to a member: ${error.message}`);
+    this.#hasMismatched = true;
+    this.#sendTo(id, {}).catch(() => {}); /* so that the other side notices it too */
+    this.emit('unreachable', this.#eventOf(id, { error }));
+  }
+
   /* --- Unreachable members ------------------------------------------------------------------- */
 
   /** A member that is suspended, or whose messages are lost, may cause no failed call on this side.
@@ -378,7 +484,9 @@ export class Room extends Emitter {
    * call causes the same errors. Members ignore the empty message, whereas a hello would cut their
    * delays short. @param {string} id @param {AuroraError} error */
   async #probe(id, error) {
-    if (ORDINARY_ERRORS.includes(error.code)) return;
+    const { isAdmitted, hasRefused } = this.#profileOf(id);
+    const isWanted = !this.#options.admit || isAdmitted || hasRefused;
+    if (!isWanted || ORDINARY_ERRORS.includes(error.code)) return;
     const isPresent = await this.#sendTo(id, {}).then(() => true, () => false);
     if (isPresent && !this.#left && !this.members.has(id) && !this.#unreachable.has(id)) {
       this.#unreachable.set(id, error);

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 /* rooms.js - the rooms of one client, and their subscriptions to groups */
+import { admitOf } from './calls.js';
 import { encodeText, hexOf } from './encoding.js';
 import { AuroraError, invalid, isNodeFault } from './error.js';
 import { webCrypto } from './host.js';
 import { whenPageIsUnloaded } from './page.js';
 import { checkNames, metadataText } from './query.js';
 import { METADATA_MAX_BYTES, Room } from './room.js';
+import { createCipher } from './room_cipher.js';
 import { pause } from './timers.js';
 import { maxBytesOf } from './transfer_receiver.js';
 
@@ -15,19 +17,25 @@ const MEMBER_ID_BYTES = 8;
 const REFUSAL_ADVICE =
   '; rooms need a token that allows them, and Aurora 1.10.0 or later on every node';
 
+/** @typedef {import('./room.js').Options & {password?: string}} Options */
+
 /** @param {unknown} name @param {import('./aurora.js').RoomOptions} [given]
  * @param {string[]} [otherNames] the options that the caller reads itself
- * @returns {import('./room.js').Options} */
+ * @returns {Options} */
 export function parseRoomOptions(name, given, otherNames = []) {
   if (typeof name !== 'string' || name === '')
     throw invalid('name', 'must be a string that is not empty');
   if (typeof given === 'string') throw invalid('options', 'must be an object');
   const options = given ?? {};
-  checkNames(options, ['metadata', 'maxBytes', ...otherNames]);
+  checkNames(options, ['metadata', 'maxBytes', 'password', 'admit', ...otherNames]);
+  const { password } = options;
+  if (password !== undefined && (typeof password !== 'string' || password === ''))
+    throw invalid('password', 'must be a string that is not empty');
   const text = metadataText(options.metadata), size = encodeText(text).length;
   if (size > METADATA_MAX_BYTES)
     throw invalid('metadata', `must be at most ${METADATA_MAX_BYTES} bytes of JSON, not ${size}`);
-  return { metadata: text === '{}' ? undefined : JSON.parse(text), maxBytes: maxBytesOf(options) };
+  const metadata = text === '{}' ? undefined : JSON.parse(text);
+  return { metadata, maxBytes: maxBytesOf(options), password, admit: admitOf(options) };
 }
 
 export class Rooms {
@@ -53,10 +61,10 @@ export class Rooms {
     return new Set([...this.#subscribers.values()].flatMap((rooms) => [...rooms]));
   }
 
-  /** @param {string} name @param {import('./room.js').Options} options
+  /** @param {string} name @param {Options} options
    * @param {() => void} [onEnd] called when the member has left, or has failed to join
    * @returns {Promise<Room>} */
-  async join(name, options, onEnd) {
+  async join(name, { password, ...options }, onEnd) {
     const crypto = await webCrypto();
     if (!crypto.subtle) {
       onEnd?.();
@@ -65,6 +73,8 @@ export class Rooms {
     const hash = await crypto.subtle.digest('SHA-256', encodeText(name.normalize('NFC')));
     const memberId = hexOf(crypto.getRandomValues(new Uint8Array(MEMBER_ID_BYTES)));
     const group = GROUP_PREFIX + hexOf(new Uint8Array(hash)), inbox = `${group}-${memberId}`;
+    /* The key is derived while the WebSocket opens. */
+    const cipher = password ? createCipher(crypto, name, password) : undefined;
     /** @type {Room} */
     const room = new Room(group, memberId, {
       publish: (to, data) => this.#publish(to, data),
@@ -77,7 +87,7 @@ export class Rooms {
         for (const each of [inbox, group]) this.#unsubscribe(each, room);
       },
       onEnd,
-    }, this.#platform, options);
+    }, this.#platform, { ...options, cipher });
     const forgetPage = whenPageIsUnloaded((isLast) => room.onPageUnloaded(isLast));
     try {
       /* The inbox comes first, because replies to a hello go there. */
@@ -95,7 +105,7 @@ export class Rooms {
    * @returns {number} their count */
   #deliver(group, data) {
     const own = [...this.#subscribers.get(group) ?? []];
-    for (const member of own) member.receive(data);
+    for (const member of own) member.receive(data, group);
     return own.length;
   }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* rtc.js - one call: the data channels of a negotiated connection, which ends with the last one */
+import { CallTrust } from './call_trust.js';
 import { AuroraError, droppedError } from './error.js';
 import { holdEvents } from './held_events.js';
 import { MessageLink } from './message_link.js';
@@ -18,7 +19,10 @@ const PROGRESS_CHECK_MS = 500;
 
 /**
  * @typedef {RTCDataChannel & import('./aurora.js').TransferMethods
- *   & {connection: RTCPeerConnection, closeReason: AuroraError | null}} Channel
+ *   & {connection: RTCPeerConnection, closeReason: AuroraError | null,
+ *   isVerified: boolean}} Channel
+ * @typedef {Omit<import('./negotiation.js').Environment, 'transport'>
+ *   & {transport: import('./call_trust.js').Transport}} Environment
  * @typedef {{onChange: (call: Call) => void, onChannel: (channel: Channel) => void}} Listeners
  */
 
@@ -45,6 +49,9 @@ function finishOpening(connection) {
 export class Call {
   /** True once a channel has opened. */
   isEstablished = false;
+  /** The result of `admit` for an incoming call. @type {Promise<boolean> | undefined} */
+  decision;
+  isAwaitingDecision = false;
   /** @type {Set<Channel>} */
   #channels = new Set();
   /** The channels that keep the call. Those that the application creates on the connection do not,
@@ -60,14 +67,26 @@ export class Call {
   #timers;
   #defer;
 
-  /** @param {import('./negotiation.js').Environment} environment
+  /** @param {Environment} environment
    * @param {import('./negotiation.js').SessionOptions} options @param {Listeners} listeners */
   constructor(environment, options, listeners) {
     this.#environment = environment;
     this.#listeners = listeners;
     this.#timers = new NamedTimers(environment.timers);
     this.#defer = environment.timers.defer;
-    this.negotiation = new Negotiation(environment, options, () => this.#onNegotiationChange());
+    this.trust = new CallTrust(environment.transport);
+    this.negotiation = new Negotiation({ ...environment, transport: this.trust }, options,
+                                       () => this.#onNegotiationChange());
+  }
+
+  /** @param {import('./signals.js').Signal} signal */
+  receive(signal) {
+    if (this.trust.accepts(signal, this.negotiation)) this.negotiation.receive(signal);
+  }
+
+  /** Only a verified call replaces a verified one. @param {Call} other */
+  mayReplace(other) {
+    return this.trust.isVerified || !other.trust.isVerified;
   }
 
   get isEnded() {
@@ -133,8 +152,9 @@ export class Call {
   #track(plain, onOpen) {
     const { connection, peerId } = this.negotiation;
     const channel = /** @type {Channel} */ (plain);
-    Object.assign(channel, { connection, closeReason: null });
+    Object.assign(channel, { connection, closeReason: null, isVerified: false });
     const opened = () => {
+      channel.isVerified = this.trust.isVerified === true;
       this.isEstablished = true;
       this.#listeners.onChange(this);
       onOpen?.(channel);

@@ -11,7 +11,7 @@ import { encodeText, hexOf } from './encoding.js';
  * @typedef {'none' | 'one' | undefined} Relays the TURN servers of a session; undefined means all
  * @typedef {{session: string, description?: Description, round?: number, relays?: Relays,
  *   compression?: string, features?: unknown[], candidate?: RTCIceCandidateInit, failed?: number,
- *   end?: string}} Signal
+ *   end?: string, fingerprint?: string, isVerified?: boolean}} Signal `isVerified` is never sent
  */
 
 /* Reasons in `end` messages that have their own error codes. Released clients send and match these
@@ -19,6 +19,7 @@ import { encodeText, hexOf } from './encoding.js';
 export const END_CLOSED = 'closed';
 export const END_UNKNOWN_SESSION = 'unknown session';
 export const END_NEGOTIATION_FAILED = 'negotiation failed';
+export const END_NOT_ADMITTED = 'not admitted';
 export const END_NO_PATH = /(^|: )no network path to /;
 /* The parts of a check's priority (RFC 8445, section 5.1.2): its type, and the bits in which
  * Firefox encodes the interface and the component. The bits between rank the STUN servers. */
@@ -33,8 +34,10 @@ export const announcement = () =>
  * @param {any} received has a session @returns {Signal} */
 export function parseSignal(received) {
   const { session, description, round, relays, compression, candidate, failed, end } = received;
-  if (end !== undefined)
-    return { session, end: typeof end === 'string' ? end : JSON.stringify(end) };
+  if (end !== undefined) {
+    const fingerprint = typeof received.fingerprint === 'string' ? received.fingerprint : undefined;
+    return { session, end: typeof end === 'string' ? end : JSON.stringify(end), fingerprint };
+  }
   if (Number.isSafeInteger(failed)) return { session, failed };
   const { type, sdp, deflated } = description ?? {};
   /* The first round must be plain, because its text identifies the session. */

@@ -3,8 +3,9 @@
 import { AuroraError } from './error.js';
 import { reported as reportException } from './events.js';
 
-/* Nodes refuse some clients' messages above 64 KiB. This leaves room for the envelope. */
-const LARGE_SIGNAL_CHARS = 64000;
+/* Nodes refuse some clients' messages above 64 KiB. This leaves room for the envelope, and for the
+ * base64 of a sealed message. */
+const LARGE_SIGNAL_CHARS = 47000;
 
 /** @typedef {import('./signals.js').Signal} Signal */
 

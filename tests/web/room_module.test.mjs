@@ -24,6 +24,7 @@ test('both ways to join refuse bad options', async () => {
     for (const [options, field] of [
       [{ nickname: 'x' }, 'nickname'], ['secret', 'options'], [{ metadata: 'x' }, 'metadata'],
       [{ metadata: { name: 'é'.repeat(507) } }, 'metadata'], [{ maxBytes: '1' }, 'maxBytes'],
+      [{ password: '' }, 'password'], [{ password: null }, 'password'], [{ admit: true }, 'admit'],
     ]) await assert.rejects(join('name', options), { code: 'invalid', field });
     await (await join('name', { metadata: { name: `${'é'.repeat(506)}x` } })).leave();
   }

@@ -16,15 +16,32 @@ if ! command -v "$esbuild" >/dev/null; then
         "which load more slowly. Install esbuild, and run make again." >&2
     exit 0
 fi
-# Programs may rely on the names of aurora.js's classes and functions, which cost 2 KB.
-names=$([ "${entry##*/}" = aurora.js ] && echo true || echo false)
-"$esbuild" "$entry" --bundle --format=esm --minify --keep-names="$names" --log-level=warning \
+name=${entry##*/} sources=$(mktemp -d)
+trap 'rm -rf "$sources"' EXIT
+cp "${entry%/*}"/*.js "$sources"
+
+# Minifying renames classes and functions. Programs see the names of the exports and of `Room`,
+# so the bundle restores those. Restoring all of them would cost 2 KB.
+cat >"$sources/bundle.js" <<END
+import * as exported from './$name';
+import { Room } from './room.js';
+export * from './$name';
+for (const [value, named] of Object.entries({ ...exported, Room }))
+    if (value !== 'default') Object.defineProperty(named, 'name', { value });
+END
+if [ "$name" = aurora.js ]; then
+    echo "export { default } from './$name';" >>"$sources/bundle.js"
+    set --
+else
+    # The other bundle is only for browsers, so it omits the modules for Node.js.
+    echo 'export const NodeWebSocket = null;' >"$sources/websocket.js"
+    echo 'export const TokenFile = null;' >"$sources/access_token.js"
+    echo 'export const dispatcherFor = null;' >"$sources/addresses.js"
+    set -- --define:process=undefined
+fi
+"$esbuild" "$sources/bundle.js" --bundle --format=esm --minify --log-level=warning "$@" \
     >"$output.new"
 # Minifying removes the modules' licence headers.
 sed -i "1i /*! Aurora | $(grep -m 1 ^Copyright NOTICE) | SPDX-License-Identifier: Apache-2.0 */" \
     "$output.new"
-# Recent versions of esbuild name each class in a static block, which Safari 15 cannot parse. A
-# private static field does the same. With --target, esbuild would instead replace all private
-# members with WeakMaps, which makes the client larger and slower.
-sed -Ei 's/static\{([A-Za-z_$]+\(this,"[A-Za-z0-9_]+"\))\}/static#keptName=\1;/g' "$output.new"
 mv "$output.new" "$output"

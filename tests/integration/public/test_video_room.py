@@ -30,10 +30,15 @@ FILE_BYTES = "Uint8Array.from({ length: 300000 }, (_, i) => i % 251)"
 
 
 class Visitor:
-    def __init__(self, browser: Runtime, name: str, fragment: str = "") -> None:
+    def __init__(self, browser: Runtime, name: str, fragment: str = "",
+                 library: str | None = None) -> None:  # fmt: skip
         self.browser, self.name = browser, name
         page = manual.example("video-room").replace("discovery.example.net", NAME)
         page = page.replace("const room = ", "const room = window.room = ")
+        if library:
+            page, count = re.subn("import .*", manual.example("video-room-own-import"), page)
+            assert count == 1
+            browser.server.pages["/aurora_room.js"] = library
         browser.server.pages[f"/{name}.html"] = f"""{page}<script>
             localStorage.nickname = '{name}';
             navigator.mediaDevices.getDisplayMedia = async () =>
@@ -120,9 +125,10 @@ def test_visitors_with_the_same_link_share_video_and_files(tmp_path: Path) -> No
         assert re.fullmatch("#[0-9a-f-]{36}", fragment)
         assert stranger.wait_for("page.location.hash") != fragment
 
+        library = lab.request(manual.example("video-room-own-copy").split(":4780")[1].strip())[1]
         firefox.evaluate("")  # its start has no deadline, and would take much of the larger share
         with larger_cpu_share(chromium.process.pid, firefox.process.pid):
-            ben = Visitor(firefox, "ben", fragment)
+            ben = Visitor(firefox, "ben", fragment, library)
             anna.wait_for_others(1)
             ben.wait_for_others(1)
             for sender, receiver in (anna, ben), (ben, anna):

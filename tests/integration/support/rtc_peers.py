@@ -117,7 +117,8 @@ class CommandHandler(http.server.SimpleHTTPRequestHandler):
     def do_GET(self) -> None:
         server = self.server
         if self.path in server.pages:
-            self.reply(server.pages[self.path], "text/html")
+            is_script = self.path.endswith(".js")
+            self.reply(server.pages[self.path], "text/javascript" if is_script else "text/html")
         elif self.path.startswith("/commands/"):
             number = int(Path(self.path).name)
             with server.changed:

@@ -88,7 +88,7 @@ export class RoomWorld extends World {
     this.log(sender.id, 'publishes', group, recipients.length, data);
     for (const member of recipients)
       this.clock.after(30, () => {
-        if (member.host.isUp && member.isPresent) member.room.receive(JSON.parse(text));
+        if (member.host.isUp && member.isPresent) member.room.receive(JSON.parse(text), group);
       });
     return page.respond(60, recipients.length);
   }

@@ -26,7 +26,7 @@ export const SUBJECTS = [
     title: 'Calls',
     text: '[`client.connect()`](#discoveryclientconnect) calls a peer, which gets the '
       + '[event](#clientevents) `connection`. [WebRTC](webrtc.md) has the exact rules.',
-    names: 'PeerChannel ConnectOptions',
+    names: 'PeerChannel ConnectOptions Admit Caller',
   },
   {
     title: 'Transfers',
