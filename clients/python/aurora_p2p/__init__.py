@@ -9,6 +9,7 @@
             print(peer.peer_id, peer.address, peer.port)
 """
 
+from .admission import AdmissionRequest
 from .aio import AsyncAuroraP2PClient, AsyncWatch
 from .channel import Channel
 from .client import AuroraP2PClient
@@ -36,6 +37,7 @@ from .watch import PeerEvent, Watch
 from .working import Response
 
 __all__ = [
+    "AdmissionRequest",
     "AsyncAuroraP2PClient",
     "AsyncReceivedMessage",
     "AsyncWatch",

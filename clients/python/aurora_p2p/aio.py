@@ -16,11 +16,13 @@ from dataclasses import dataclass
 from typing import Any, AsyncGenerator, AsyncIterator, Awaitable, Callable, Coroutine, Hashable
 from typing import Mapping, MutableMapping, TYPE_CHECKING, TypeVar, cast
 
+from .admission import Admission, Admit, check_admit
 from .call_reports import send_report
 from .channel import Channel, channel_options
 from .client import AuroraP2PClient
 from .confirmation import Confirmation
-from .errors import AuroraError, AuroraLinkError, AuroraRefused, AuroraStopped, log
+from .errors import AuroraArgumentError, AuroraError, AuroraLinkError, AuroraRefused, AuroraStopped
+from .errors import log
 from .events import Hearer, Told, ending, is_due, weakly
 from .inbox import Inbox
 from .handlers import GeneratorRefused, check_handler, complete_async
@@ -29,7 +31,9 @@ from .loop import aside, awaited, closed_on_error, like, part_of
 from .peer import PeerInfo
 from .receiving import AsyncReceivedMessage
 from .room import Room, copy_metadata
+from .room_cipher import check_password, derive_key
 from .rooms import Rooms, group_of
+from .signatures import KEY_ID
 from .transfer_receiver import MAX_BYTES, check_max_bytes
 from .transport import Transport
 from .unread import UnreadLimit
@@ -168,7 +172,7 @@ class AsyncAuroraP2PClient(Hearer):
     async def connect(
         self, peer_id: str, timeout: float = CONNECT_TIMEOUT_S, label: str = "aurora", *,
         ordered: bool = True, max_retransmits: int | None = None,
-        max_packet_life_time: int | None = None,
+        max_packet_life_time: int | None = None, verify: bool = False,
     ) -> Channel:
         """Opens a WebRTC data channel to another peer, such as a page in a browser. The connection
         is direct and encrypted, and works through most NATs. The other peer receives the channel
@@ -177,17 +181,25 @@ class AsyncAuroraP2PClient(Hearer):
         ordered: if false, messages may arrive out of order.
         max_retransmits, max_packet_life_time: how often, or for how many milliseconds, a lost
             message is sent again. Set at most one of them. Default: no limit.
+        verify: if true, fails with the code "unverified" unless the other end proves that it holds
+            the private key of `peer_id`.
 
         Cancel the task to cancel the attempt. Needs aiortc (python3-aiortc on Debian). Raises
         AuroraLinkError with the reason, and its `code`.
         """
         options = channel_options(label, ordered, max_retransmits, max_packet_life_time)
+        if not isinstance(verify, bool):
+            raise AuroraArgumentError(f"verify: must be True or False, not {verify!r}")
+        if verify and not KEY_ID.fullmatch(str(peer_id)):
+            text = f"{peer_id}: cannot be verified, because the ID is not an identity's key"
+            raise AuroraLinkError(text, "unverified")
         if not self.sync._life.is_made:
             raise AuroraError("connect: call register() first; the other peer needs your ID")
-        return await self._calling().connect(peer_id, timeout, options)
+        return await self._calling().connect(peer_id, timeout, options, verify)
 
     async def join_room(
-        self, name: str, *, metadata: dict[str, Any] | None = None, max_bytes: float = MAX_BYTES
+        self, name: str, *, metadata: dict[str, Any] | None = None, max_bytes: float = MAX_BYTES,
+        password: str | None = None, admit: Admit | None = None,
     ) -> Room:
         """Joins a room, and keeps one WebRTC channel to each other member. Anyone who knows the
         name can join, so use a random one. A member needs no registered peer:
@@ -198,17 +210,25 @@ class AsyncAuroraP2PClient(Hearer):
 
         metadata: a dict of up to 1 KiB of JSON for the other members, such as a nickname.
         max_bytes: the largest message that this member accepts.
+        password: a secret that all members need, and that no node sees. Use a random one.
+        admit: a function or coroutine function that gets an AdmissionRequest, once for each other
+            member, and returns true if that member may connect to this one.
 
         Lasts until room.leave(), stop() or close(). Needs aiortc. Raises AuroraError.
         """
         group, metadata = group_of(name), copy_metadata({} if metadata is None else metadata)
         check_max_bytes(max_bytes)
+        check_admit(admit)
+        if password is not None:
+            check_password(password)
         servers = self._calling().servers
         if self._rooms is None:
             from .calls import Calls  # _calling() has checked that aiortc is installed
 
             self._rooms = Rooms(self, lambda owner: Calls(owner, servers, self._unread_limit))
-        return await self._rooms.join(group, metadata, max_bytes)
+        # Unlike a partial, a lambda does not show its arguments in asyncio's debug logs.
+        derive = None if password is None else lambda: derive_key(name, password or "")
+        return await self._rooms.join(group, metadata, max_bytes, derive, admit)
 
     def _calling(self) -> Calls:
         if self._calls is None:
@@ -242,6 +262,8 @@ class AsyncAuroraP2PClient(Hearer):
             accepts=lambda _, is_awaited: is_awaited or bool(listeners),
             announce=announce,
             report=self._report_call,
+            identity=self.sync._registration.identity,
+            admission=None if self.sync._admit is None else Admission(self.sync._admit),
         )
 
     async def _send_signal(self, peer_id: str, signal: Mapping[str, Any]) -> None:

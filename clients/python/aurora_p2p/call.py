@@ -23,6 +23,7 @@ from .call_reports import success_report
 from .channel import OVERFLOW_REASON, Channel
 from .errors import AuroraError, AuroraLinkError, log
 from .loop import spawn, wait_for
+from .signatures import Signal, is_signed, round_of, sign
 from .transfers import PROTOCOL, Transfers
 from .unread import MessageQueue
 
@@ -44,17 +45,14 @@ BACKLOG_MAX = 256  # unhandled messages of a session; further ones count as lost
 CLOSED, UNKNOWN_SESSION, NEGOTIATION_FAILED = "closed", "unknown session", "negotiation failed: "
 NO_PATH = re.compile(r"(^|: )no network path to ")
 
-Signal = Mapping[str, Any]
-
-
-def round_of(signal: Signal) -> int | None:
-    number = signal.get("round")
-    return number if type(number) is int and number >= 1 else None
-
 
 def _attribute(sdp: str, name: str) -> str:
     """Returns the first value of an attribute of a description, or an empty string."""
     return sdp.partition(f"a={name}:")[2].partition("\n")[0].strip()
+
+
+def _fingerprint(sdp: str) -> str:
+    return _attribute(sdp, "fingerprint").lower()
 
 
 def _intervals() -> Iterator[float]:
@@ -75,6 +73,9 @@ class Call:
     relays: Any  # the first offer's field of that name
     tried_hosts: list[str]  # relays that earlier sessions of the same attempt have used
     dialled_at: float | None = None  # when connect() was called; None once the call is reported
+    needs_verified: bool = False  # an outgoing call of connect() with `verify`
+    is_verified: bool | None = None  # None until the other side's first description
+    decision: asyncio.Task[bool] | None = None  # of `admit`, on an incoming call
     is_started: bool = False
     is_offered: bool = False  # a node has delivered our first offer
     is_answered: bool = False
@@ -95,6 +96,8 @@ class Call:
     _round: int = 0
     _peer_has_rounds: bool = False
     _remote_sdp: str = ""
+    _first_offer_sdp: str = ""
+    _silent_at_count: int | None = None  # the count of received chunks when an opening got no reply
     _candidates: dict[str, Signal] = field(default_factory=dict)
     _sending: asyncio.Task[None] | None = None
     _channels: set[Channel] = field(default_factory=set)
@@ -113,12 +116,47 @@ class Call:
         spawn(self._run(), self.tasks)
 
     def receive(self, signal: Signal) -> None:
-        if signal.get("end") == CLOSED and self.has_opened:
+        """Takes a normalized message."""
+        if not self._is_trusted(signal):
+            return
+        if self.needs_verified and self.is_verified is False:
+            text = "the peer's answer has no valid signature; it needs Aurora 1.11.0 or later"
+            self.end(self._error("unverified", text), CLOSED)
+        elif signal.get("end") == CLOSED and self.has_opened:
             self.end()  # this message may overtake the closing of the last channel
         elif "end" in signal:
             self._ended_by_peer(str(signal["end"]))
         elif not self._backlog.full():
             self._backlog.put_nowait(signal)
+
+    def _is_trusted(self, signal: Signal) -> bool:
+        """The rule: the first answer decides whether an outgoing call is verified. A verified call
+        takes only signed messages. While it, or a sealed call, is connected, it takes no message
+        that was meant for another connection."""
+        sdp = signal.get("description", {}).get("sdp")
+        if self.is_verified is None:
+            if signal.get("description", {}).get("type") == "answer":
+                # Only the signature of round 1 covers our offer.
+                self.is_verified = round_of(signal) == 1 and self._is_signed(signal)
+            return True
+        if self.is_verified and not self._is_signed(signal):
+            return False
+        if not (self.is_verified or self._calls.transport.is_sealed) or not self._is_connected:
+            return True
+        fingerprint = signal.get("fingerprint") if sdp is None else _fingerprint(sdp)
+        return fingerprint in (None, _fingerprint(self._remote_sdp))
+
+    def _is_signed(self, signal: Signal) -> bool:
+        own_id = self._calls.transport.own_id()
+        return is_signed(self.peer_id, own_id, signal, self._first_offer_sdp)
+
+    @property
+    def _is_connected(self) -> bool:
+        """aiortc takes half a minute to notice a dead path. A peer that has restarted must be able
+        to end its old call before that, so silence after a request for a channel counts too."""
+        if self._connection is None or self._connection.sctp.transport.state != "connected":
+            return False
+        return self._silent_at_count != self._streams.chunk_count
 
     async def _run(self) -> None:
         try:
@@ -156,7 +194,11 @@ class Call:
         local = {"type": description.type, "sdp": self._connection.localDescription.sdp}
         if number == 1:
             more["features"] = [message_link.FEATURE]
-        self._round, self.description = number, {"description": local, "round": number, **more}
+            self._first_offer_sdp = self._remote_sdp if self.is_incoming else local["sdp"]
+        signal = {"session": self.session, "description": local, "round": number, **more}
+        identity = self._calls.transport.identity
+        self._round = number
+        self.description = sign(identity, self.peer_id, signal, self._first_offer_sdp)
 
     def _note_features(self, features: Any) -> None:
         if not self.is_answered:
@@ -165,13 +207,12 @@ class Call:
 
     async def _receive_description(self, description: Signal, number: int | None) -> None:
         kind, sdp = description.get("type"), str(description.get("sdp"))
-        fingerprint = _attribute(sdp, "fingerprint").lower()
         if not self.is_answered:
             if kind == ("offer" if self.is_incoming else "answer"):
                 await self._complete_first_round(sdp, number)
             elif kind == "offer" and number != 1:
                 self.repeat()  # we have missed the answer
-        elif fingerprint not in self._remote_sdp.lower():
+        elif _fingerprint(sdp) not in self._remote_sdp.lower():
             self.fail("unavailable", UNKNOWN_SESSION)
         elif kind != "offer" or (number is not None and number < self._round):
             return
@@ -296,10 +337,12 @@ class Call:
         self._openings += 1
         try:
             for interval_s in _intervals():
+                chunk_count = self._streams.chunk_count
                 if await self._calls.wait(
                     lambda: self.is_ended or raw.readyState != "connecting", interval_s
                 ):
                     break
+                self._silent_at_count = chunk_count
                 if self._peer_has_rounds:
                     self.repeat()  # if the peer has restarted, its reply ends this call
             if not opening.done() and not self.is_ended:
@@ -346,6 +389,7 @@ class Call:
             lambda failed, reason: spawn(self._abort(failed, reason), self.tasks),
         )
         channel.close_reason, channel._link = self.error, self._link
+        channel.is_verified = bool(self.is_verified)
         self._channels.add(channel)
         self._idle_since = None
         if not self.has_opened and not self.is_ended:
@@ -455,7 +499,10 @@ class Call:
                 await asyncio.wait(set(self.tasks))
             # The reason goes first, because a closed connection only means "unavailable".
             if reason is not None and (self.is_incoming or self.description is not None):
-                sending = self._calls.send_end(self.peer_id, self.session, reason)
+                sdp = self.description["description"]["sdp"] if self.description else ""
+                sending = self._calls.send_end(
+                    self.peer_id, self.session, reason, _fingerprint(sdp)
+                )
                 await asyncio.wait({sending}, timeout=CLOSING_MAX_S)
                 if any(channel._aborting for channel in self._channels):
                     # The other peer closes the connection when the reason has reached it.

@@ -15,12 +15,14 @@ import time
 from dataclasses import dataclass
 from typing import Any, Callable, Mapping
 
-from .call import CLOSED, UNKNOWN_SESSION, Call, Signal, round_of
+from .admission import NOT_ADMITTED, is_refusal
+from .call import CLOSED, UNKNOWN_SESSION, Call
 from .call_reports import failure_report
 from .channel import Channel
 from .errors import AuroraError, AuroraLinkError, log
 from .ice_servers import IceServers
 from .loop import Changing, spawn, wait_for
+from .signatures import Signal, is_signed, normalize, round_of, sign
 from .transport import Transport
 from .unread import UnreadLimit
 
@@ -41,11 +43,17 @@ ENDED_MAX = 4096  # remembered sessions; a late offer of an older one starts a c
 
 @dataclass(eq=False)
 class _Waiters:
-    """The pending connect() calls to one peer. They share one attempt to call it."""
+    """The pending connect() calls to one peer with the same `verify`. They share one attempt."""
 
+    verify: bool
     count: int = 0
     dialling: asyncio.Task[AuroraLinkError | None] | None = None
     is_settled: bool = False  # the attempt has opened a channel, or its failure has been reported
+
+
+def _may_end(is_verified: bool | None, other: Call) -> bool:
+    """An unverified session neither replaces nor ends one that is verified, or has to be."""
+    return bool(is_verified) or not (other.is_verified or other.needs_verified)
 
 
 def ice_servers(fetch: Callable[[], Any]) -> IceServers:
@@ -65,8 +73,9 @@ class Calls(Changing):
         self._tasks: set[asyncio.Task[Any]] = set()  # tasks that close() cancels
         self._calls: dict[str, list[Call]] = {}  # by peer, oldest first
         self._incoming: list[Call] = []  # those without a channel yet, oldest first
+        self._undecided: set[Call] = set()  # incoming calls that wait for `admit`, without a slot
         self._ended: dict[int, None] = {}  # hashes, since the other peer picks a session's length
-        self._waiters: dict[str, _Waiters] = {}
+        self._waiters: dict[tuple[str, bool], _Waiters] = {}
         self._is_closed = False
 
     async def wait(self, holds: Callable[[], Any], timeout_s: float) -> bool:
@@ -77,6 +86,12 @@ class Calls(Changing):
 
     def _with_peer(self, peer_id: str) -> list[Call]:
         return list(self._calls.get(peer_id, ()))
+
+    def _viable(self, peer_id: str, verify: bool) -> list[Call]:
+        """Returns the calls that connect() may use or wait for, with the best one last."""
+        calls = [call for call in self._with_peer(peer_id) if call.is_viable]
+        calls.sort(key=lambda call: bool(call.is_verified))
+        return [call for call in calls if not (verify and call.is_verified is False)]
 
     # --- Sending signalling messages ---
 
@@ -109,15 +124,20 @@ class Calls(Changing):
         except (AuroraError, asyncio.TimeoutError) as error:
             log.info("%s: %r", peer_id, error)
 
-    def send_end(self, peer_id: str, session: str, reason: str) -> asyncio.Task[None]:
-        return spawn(self.try_send(peer_id, session, {"end": reason}), self._tasks)
+    def send_end(
+        self, peer_id: str, session: str, reason: str, fingerprint: str = ""
+    ) -> asyncio.Task[None]:
+        identity, signal = self.transport.identity, {"session": session, "end": reason}
+        if fingerprint and (identity is not None or self.transport.is_sealed):
+            signal["fingerprint"] = fingerprint
+        return spawn(self.try_send(peer_id, session, sign(identity, peer_id, signal)), self._tasks)
 
     # --- Outgoing calls ---
 
     async def connect(
-        self, peer_id: str, timeout: float | None, options: Mapping[str, Any]
+        self, peer_id: str, timeout: float | None, options: Mapping[str, Any], verify: bool = False
     ) -> Channel:
-        waiters = self._waiters.setdefault(peer_id, _Waiters())
+        waiters = self._waiters.setdefault((peer_id, verify), _Waiters(verify))
         waiters.count += 1
         is_short = timeout is not None and timeout < SHORT_TIMEOUT_S
         opening = asyncio.ensure_future(self._connect(peer_id, waiters, is_short, options))
@@ -137,7 +157,7 @@ class Calls(Changing):
         finally:
             waiters.count -= 1
             if waiters.count == 0:
-                self._stop_dialling(peer_id)
+                self._stop_dialling(peer_id, verify)
 
     async def _connect(
         self, peer_id: str, waiters: _Waiters, is_short: bool, options: Mapping[str, Any]
@@ -146,14 +166,14 @@ class Calls(Changing):
         failure of its own attempt fails a connect()."""
         own, started_at = None, time.monotonic()
         while not self._is_closed:
-            calls = [call for call in self._with_peer(peer_id) if call.is_viable]
+            calls = self._viable(peer_id, waiters.verify)
             if ready := [call for call in calls if call.is_ready]:
                 if channel := await ready[-1].open(options):
                     return channel
             elif calls or (waiters.dialling and not waiters.dialling.done()):
                 await self.next_change()
             elif own is None:
-                dialling = self._dial(peer_id, is_short, started_at)
+                dialling = self._dial(peer_id, is_short, started_at, waiters.verify)
                 own = waiters.dialling = spawn(dialling, self._tasks)
                 own.add_done_callback(lambda _: self.changed())
             elif error := own.result():
@@ -173,7 +193,7 @@ class Calls(Changing):
             self.transport.report(failure_report(error))
 
     async def _dial(
-        self, peer_id: str, is_short: bool, started_at: float
+        self, peer_id: str, is_short: bool, started_at: float, verify: bool
     ) -> AuroraLinkError | None:
         """Tries a session without relays, and then one for each TURN host, because a relay that
         responds may still forward nothing. Returns an error if dialling again is pointless."""
@@ -182,9 +202,10 @@ class Calls(Changing):
         plan = ["none"] + ["one"] * (len(hosts) - 1) if hosts and not is_short else []
         tried_hosts: list[str] = []
         for relays in [*plan, None]:
-            if self._is_closed or any(call.is_viable for call in self._with_peer(peer_id)):
+            if self._is_closed or self._viable(peer_id, verify):
                 return None
             call = Call(self, peer_id, secrets.token_hex(8), False, relays, tried_hosts, started_at)
+            call.needs_verified = verify
             self._calls.setdefault(peer_id, []).append(call)
             call.start()
             await self.until(lambda: call.is_answered or call.is_ended)
@@ -200,11 +221,11 @@ class Calls(Changing):
                 break
         return call.error
 
-    def _stop_dialling(self, peer_id: str) -> None:
-        if dialling := self._waiters.pop(peer_id).dialling:
+    def _stop_dialling(self, peer_id: str, verify: bool) -> None:
+        if dialling := self._waiters.pop((peer_id, verify)).dialling:
             dialling.cancel()
         for call in self._with_peer(peer_id):
-            if not call.is_incoming and not call.has_opened:
+            if not call.is_incoming and not call.has_opened and call.needs_verified == verify:
                 call.end(reason=CLOSED)
 
     def _timeout_error(self, peer_id: str, timeout: float | None) -> AuroraLinkError:
@@ -222,7 +243,8 @@ class Calls(Changing):
 
     def receive(self, sender: str, signal: Signal) -> None:
         """Handles a signalling message from another peer."""
-        session, description = str(signal.get("session")), signal.get("description")
+        signal = normalize(signal)
+        session, description = signal["session"], signal.get("description")
         for call in self._with_peer(sender):
             if call.session == session:
                 call.receive(signal)
@@ -230,16 +252,20 @@ class Calls(Changing):
         if self._is_closed or not isinstance(description, dict):
             return
         is_first_offer = description.get("type") == "offer" and round_of(signal) in (None, 1)
+        is_awaited = any((sender, verify) in self._waiters for verify in (False, True))
         if not is_first_offer or hash((sender, session)) in self._ended:
             self.send_end(sender, session, UNKNOWN_SESSION)
-        elif not self.transport.accepts(sender, sender in self._waiters):
+        elif not self.transport.accepts(sender, is_awaited):
             self.send_end(sender, session, "not accepting connections")
-        elif self._resolve_crossing(sender):
-            self._accept(sender, session, signal)
         else:
-            self._remember_ended(sender, session)
+            own_id = self.transport.own_id()
+            is_verified = round_of(signal) == 1 and is_signed(sender, own_id, signal)
+            if self._resolve_crossing(sender, is_verified):
+                self._accept(sender, signal, is_verified)
+            else:
+                self._remember_ended(sender, session)
 
-    def _resolve_crossing(self, sender: str) -> bool:
+    def _resolve_crossing(self, sender: str, is_verified: bool) -> bool:
         """Returns false if our own offer wins over the sender's. Compares the IDs as bytes, so that
         clients in all languages agree. An offer that we have not sent yet always loses."""
         for call in self._with_peer(sender):
@@ -247,26 +273,61 @@ class Calls(Changing):
                 if call.description and self.transport.own_id().encode() > sender.encode():
                     call.repeat()
                     return False
-                call.end()
+                if _may_end(is_verified, call):
+                    call.end()
         return True
 
-    def _accept(self, sender: str, session: str, offer: Signal) -> None:
-        earlier = [call for call in self._with_peer(sender) if call in self._incoming]
+    def _unfinished(self, sender: str) -> list[Call]:
+        calls = self._with_peer(sender)
+        return [call for call in calls if call in self._undecided or call in self._incoming]
+
+    @property
+    def is_full(self) -> bool:
+        """True if no further incoming call or decision may start."""
+        admission = self.transport.admission
+        count = len(self._incoming) + (len(admission.waiting) if admission else 0)
+        return count >= INCOMING_STARTED_MAX + INCOMING_WAITING_MAX
+
+    def _accept(self, sender: str, offer: Signal, is_verified: bool) -> None:
+        earlier = self._unfinished(sender)
         if len(earlier) >= INCOMING_PER_CALLER_MAX:
-            earlier[0].end()
-        if len(self._incoming) >= INCOMING_STARTED_MAX + INCOMING_WAITING_MAX:
-            self.send_end(sender, session, "too many incoming calls")
+            weakest = min(earlier, key=lambda call: bool(call.is_verified))
+            if _may_end(is_verified, weakest):
+                weakest.end()
+        if self.is_full or len(self._unfinished(sender)) >= INCOMING_PER_CALLER_MAX:
+            self.send_end(sender, offer["session"], "too many incoming calls")
             return
         tried_hosts = earlier[-1].tried_hosts if earlier else []
-        call = Call(self, sender, session, True, offer.get("relays"), tried_hosts)
+        call = Call(self, sender, offer["session"], True, offer.get("relays"), tried_hosts)
+        call.is_verified = is_verified
         self._calls.setdefault(sender, []).append(call)
-        if round_of(offer) is None:
-            self.replace_older(call)
-        self._incoming.append(call)
         spawn(self._expire(call), call.tasks)
         call.receive(offer)
+        if (admission := self.transport.admission) is None:
+            self._enqueue(call, offer)
+            return
+        shared = [one.decision for one in earlier if one.is_verified == is_verified]
+        call.decision = shared[-1] if shared else admission.decide(sender, is_verified)
+        self._undecided.add(call)
+        spawn(self._await_decision(call, offer), call.tasks)
+
+    async def _await_decision(self, call: Call, offer: Signal) -> None:
+        assert call.decision is not None
+        await asyncio.wait({call.decision})  # unlike `await`, this never cancels the decision
+        if is_refusal(call.decision):
+            call.end(reason=NOT_ADMITTED)
+        else:
+            self._undecided.remove(call)
+            self._enqueue(call, offer)
+
+    def _enqueue(self, call: Call, offer: Signal) -> None:
+        """Lets an incoming call wait for a slot."""
+        if round_of(offer) is None:
+            self.replace_older(call)
+        earlier = [one for one in self._with_peer(call.peer_id) if one in self._incoming]
+        self._incoming.append(call)
         is_waiting = self.transport.incoming_max and len(self._incoming) > self._started_max()
-        if is_waiting and earlier and earlier[-1] in self._incoming:
+        if is_waiting and earlier:
             # With so few slots, a session with more relays would wait for the one that it replaces.
             self._incoming.insert(self._incoming.index(earlier[-1]) + 1, self._incoming.pop())
             earlier[-1].end()
@@ -332,12 +393,15 @@ class Calls(Changing):
     def replace_older(self, call: Call) -> None:
         calls = self._with_peer(call.peer_id)
         for older in calls[:calls.index(call)]:
-            older.end(AuroraLinkError(f"{call.peer_id}: the peer has reconnected", "unavailable"))
+            if _may_end(call.is_verified, older):
+                text = f"{call.peer_id}: the peer has reconnected"
+                older.end(AuroraLinkError(text, "unavailable"))
         self._free_slot(call)
 
     def remove(self, call: Call) -> None:
         if call in self._incoming and (error := self._incoming_failure(call)):
             self.transport.incoming_failed(call.peer_id, error)
+        self._undecided.discard(call)
         self._calls[call.peer_id].remove(call)
         if not self._calls[call.peer_id]:
             del self._calls[call.peer_id]
@@ -362,6 +426,8 @@ class Calls(Changing):
         for calls in self._calls.values():
             for call in calls:
                 spawn(call.close(), self.endings)
+        if self.transport.admission is not None:
+            self.transport.admission.close()
         while self.endings:
             await asyncio.wait(set(self.endings))
         for task in self._tasks:

@@ -87,7 +87,8 @@ class Channel:
     `async for message in channel` iterates over messages until the channel is closed. Messages are
     str or bytes, as they were sent, and by default all arrive, in order. `raw` is aiortc's
     RTCDataChannel. For data of any size, use send_bytes() and receive_bytes(). In a room,
-    `metadata` is the other member's; elsewhere, it is empty.
+    `metadata` is the other member's; elsewhere, it is empty. `is_verified` is true if the other end
+    holds the private key of `peer_id`.
 
     Once the channel has closed, `close_reason` is None if either program has closed the channel or
     its client. Otherwise, it is an AuroraLinkError whose `code` names the cause. The code is
@@ -104,6 +105,7 @@ class Channel:
         self.label: str = raw.label
         self.raw = raw
         self.metadata: dict[str, Any] = {}
+        self.is_verified = False
         self.close_reason: AuroraLinkError | None = None
         self._link: MessageLink | None = None  # set by the call
         self._told_closed = closed

@@ -15,6 +15,7 @@ import weakref
 from typing import Any, Callable, Mapping, Sequence, TypeVar
 
 from . import arguments
+from .admission import Admit, check_admit
 from .arguments import IdentityLike, Texts
 from .asking import Asker
 from .confirmation import Confirmation, Wait, wait_of
@@ -94,6 +95,7 @@ class AuroraP2PClient(Asker, Messenger, Linker):
         permanent: bool = False,
         report_calls: bool = True,
         max_unread_bytes: float = MAX_UNREAD_BYTES,
+        admit: Admit | None = None,
     ) -> None:
         """
         discovery_url: the URL of a node, or several (a list, or a comma-separated string). Default:
@@ -136,6 +138,8 @@ class AuroraP2PClient(Asker, Messenger, Linker):
             node, for the node's metrics. A report has no IDs or addresses.
         max_unread_bytes: the memory that unread messages may take on all WebRTC channels of an
             AsyncAuroraP2PClient and its rooms. Beyond it, the channel with the most is closed.
+        admit: a function or coroutine function that decides on each incoming WebRTC call of an
+            AsyncAuroraP2PClient. It gets an AdmissionRequest, and returns true to accept the call.
         """
         self._is_local = discovery_url is LOCAL_NODE and endpoints is None
         has_url = self._is_local or discovery_url is not LOCAL_NODE
@@ -148,6 +152,7 @@ class AuroraP2PClient(Asker, Messenger, Linker):
         if weight is not None:
             check_range("weight", weight, WEIGHTS)
         check_max_unread_bytes(max_unread_bytes)
+        check_admit(admit)
         key = arguments.identity_of(identity)
         name = arguments.peer_id_of(peer_id, key)
         self._registration = Registration(
@@ -175,6 +180,7 @@ class AuroraP2PClient(Asker, Messenger, Linker):
         self._deregister_on_stop = deregister_on_stop
         self._reports_calls = bool(report_calls)
         self._max_unread_bytes = max_unread_bytes
+        self._admit = admit
         self._is_named = bool(peer_id or key)
         self._callbacks = Callbacks()
         self._signalled: Callable[[str, dict[str, Any]], Any] | None = None

@@ -20,6 +20,7 @@ from .loop import aside, blocking, within
 from .nodes import Message, Nodes
 from .receiving import ReceivedMessage, Receiver, RejectionUnknown
 from .registration import Registration
+from .signatures import sign
 
 Hearer = Callable[[Optional[str], Any], Any]
 
@@ -266,8 +267,9 @@ class Messenger(Finder):
         """Refuses a WebRTC connection, since only AsyncAuroraP2PClient can accept them."""
         if "description" in signal:
             end = {"session": signal.get("session"), "end": "not accepting connections"}
+            signed = sign(self._registration.identity, sender, end)
             with contextlib.suppress(AuroraError):
-                self.send(sender, {"rtc": end}, self._nodes.timeout)
+                self.send(sender, {"rtc": signed}, self._nodes.timeout)
 
     # --- Messages to groups ---
 

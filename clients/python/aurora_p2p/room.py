@@ -17,6 +17,7 @@ import secrets
 from dataclasses import dataclass, field
 from typing import Any, Callable, Coroutine, Iterable, Mapping, TYPE_CHECKING, TypeVar, overload
 
+from .admission import NOT_ADMITTED, Admit, RoomAdmission, is_refusal
 from .channel import Channel, channel_options
 from .errors import AuroraArgumentError, AuroraError, AuroraLinkError, AuroraRefused, AuroraStopped
 from .errors import log
@@ -25,12 +26,14 @@ from .identity import json_text
 from .loop import Changing, now_s, spawn, wait_for
 from .message_link import Header
 from .payload import encode_payload
+from .room_cipher import RoomCipher
 from .room_outbox import Outbox, recipients_of
 from .room_pacing import Pacing
 from .room_receiver import Member, RoomReceiver
 from .transfer_messages import OnProgress, check_on_progress
 from .transfer_receiver import MAX_BYTES
 from .transport import Transport
+from .wrong_passwords import WrongPasswords
 
 if TYPE_CHECKING:
     from .calls import Calls
@@ -118,7 +121,7 @@ class Room:
 
     def __init__(
         self, rooms: Rooms, group: str, metadata: dict[str, Any] | None = None,
-        max_bytes: float = MAX_BYTES,
+        max_bytes: float = MAX_BYTES, is_sealed: bool = False, admit: Admit | None = None,
     ) -> None:
         self.member_id = secrets.token_hex(8)
         self._rooms, self._group = rooms, group
@@ -128,6 +131,9 @@ class Room:
         self._outbox = Outbox()
         self._receiver = RoomReceiver(max_bytes, functools.partial(self._emit, "message"))
         self._pacing = Pacing()
+        self._cipher: RoomCipher | None = None
+        self._wrong_passwords = WrongPasswords()
+        self._admission = None if admit is None else RoomAdmission(admit, self._member_of)
         self._has_joined = False
         self._unreachable: dict[str, _Unreachable] = {}
         self._callbacks: dict[str, list[Callable[..., Any]]] = {event: [] for event in EVENTS}
@@ -145,6 +151,8 @@ class Room:
             reports_unknown_peers=False,  # every departure ends with a call to an empty inbox
             incoming_failed=self._note_failure,
             incoming_max=self._pacing.incoming_max,
+            is_sealed=is_sealed,
+            admission=self._admission,
         ))
 
     @property
@@ -169,7 +177,7 @@ class Room:
 
         A callback for "unreachable" gets a member's ID and an AuroraLinkError, once until that
         member has joined or gone. It is also called for the members that are unreachable now. The
-        room keeps trying.
+        room keeps trying, unless the code is "wrong-password", or the member's `admit` has refused.
 
         A callback for "message" gets a RoomMessage. The calls start in the order of the messages.
         The first callback also gets those that have arrived before it was added."""
@@ -185,6 +193,9 @@ class Room:
             for member, one in self._unreachable.items():
                 if one.error is not None:
                     self._start(event, callback, member, one.error)
+            for member, error in self._wrong_passwords.current().items():
+                if member not in self._known and self._leaving is None:
+                    self._start(event, callback, member, error)
         elif event == "message":
             self._receiver.start()
         return callback
@@ -257,10 +268,14 @@ class Room:
     def _inbox_of(self, member: str) -> str:
         return f"{self._group}-{member}"
 
-    async def _join(self) -> None:
+    async def _join(self, derive_key: Callable[[], bytes] | None) -> None:
+        deriving = derive_key and asyncio.get_running_loop().run_in_executor(None, derive_key)
         # The inbox comes first, because the replies to a hello go there.
         for group in (self._inbox_of(self.member_id), self._group):
             await self._rooms.subscribe(group, self)
+            self._check_not_left()
+        if deriving is not None:
+            self._cipher = RoomCipher(await deriving)
             self._check_not_left()
         await self._greet()
         self._has_joined = True
@@ -273,8 +288,13 @@ class Room:
 
     async def _greet(self) -> None:
         self._has_missed = False
-        hello = {"member": self.member_id, "hello": True, **self._introduction}
-        await self._rooms.publish(self._group, hello)
+        await self._publish(self._group, {"hello": True, **self._introduction})
+
+    async def _publish(self, group: str, fields: Mapping[str, Any]) -> int:
+        if self._calls.transport.is_sealed:
+            assert self._cipher is not None
+            fields = {"sealed": self._cipher.seal(group, self.member_id, fields)}
+        return await self._rooms.publish(group, {"member": self.member_id, **fields})
 
     async def _keep_greeting(self) -> None:
         failure_count = 0
@@ -289,10 +309,13 @@ class Room:
                 failure_count += 1
 
     async def _send(self, member: str, fields: Mapping[str, Any]) -> None:
-        message = {"member": self.member_id, **fields}
-        if await self._rooms.publish(self._inbox_of(member), message) == 0:
+        if await self._publish(self._inbox_of(member), fields) == 0:
             self._outbox.note_absence(member)
             raise AuroraRefused("room", 404, "the member has left")
+
+    async def _try_send(self, member: str, fields: Mapping[str, Any]) -> None:
+        with contextlib.suppress(AuroraError):
+            await self._send(member, fields)
 
     async def _send_signal(self, member: str, signal: Mapping[str, Any]) -> None:
         is_first = "description" in signal and signal.get("round") == 1
@@ -302,25 +325,54 @@ class Room:
         self._has_missed = True
         self._missed.changed()
 
-    def _receive(self, message: Any) -> None:
+    def _unseal(self, group: str, message: Any) -> None:
         """Handles a message from the room's group, or from our inbox."""
         member = message.get("member") if isinstance(message, dict) else None
         is_member = isinstance(member, str) and MEMBER_ID.fullmatch(member) is not None
         if not is_member or member == self.member_id or self._leaving is not None:
             return
-        member, signal = str(member), message.get("rtc")
-        if "metadata" in message:
+        member = str(member)
+        if self._cipher is not None:
+            fields = self._cipher.open(group, member, message.get("sealed"))
+        elif self._calls.transport.is_sealed:
+            return  # the key is not ready, and the sender will get our first hello
+        else:
+            fields = None if "sealed" in message else message
+        if fields is not None:
+            self._receive({**fields, "member": member})
+        elif member not in self._known and (error := self._wrong_passwords.note(member)):
+            self._emit("unreachable", member, error)
+            spawn(self._try_send(member, {}), self._tasks)
+
+    def _receive(self, message: Mapping[str, Any]) -> None:
+        sender, signal = self._member_of(message["member"]), message.get("rtc")
+        if "metadata" in message and not sender.is_metadata_fixed:
             with contextlib.suppress(AuroraArgumentError):
-                self._member_of(member).metadata = copy_metadata(message["metadata"])
+                sender.metadata = copy_metadata(message["metadata"])
         if isinstance(signal, dict) and isinstance(signal.get("session"), str):
-            self._calls.receive(member, signal)
+            self._calls.receive(sender.id, signal)
+            if signal.get("end") == NOT_ADMITTED:
+                self._note_refusal(sender)
         elif message.get("hello") is True:
-            contact = self._contact_of(member)
+            sender.is_metadata_fixed = self._admission is not None
+            self._receive_hello(sender)
+        elif message.get("goodbye") is True:
+            self._outbox.receive_goodbye(sender.id)
+        elif message.get("refused") is True:
+            self._note_refusal(sender)
+
+    def _receive_hello(self, sender: Member) -> None:
+        if self._admission is not None and self.member_id < sender.id:
+            if sender.decision is None and self._calls.is_full:
+                return  # the member repeats its hello
+            self._admission.decide(sender.id, False)
+            if is_refusal(sender.decision):
+                spawn(self._try_send(sender.id, {"refused": True}), self._tasks)
+        if not _is_excluded(sender):
+            contact = self._contact_of(sender.id)
             contact.has_greeted = True
             contact.changing.changed()
             self._calls.changed()  # its call may be waiting for a slot
-        elif message.get("goodbye") is True:
-            self._outbox.receive_goodbye(member)
 
     # --- Channels ---
 
@@ -333,17 +385,23 @@ class Room:
     async def _keep_contact(self, member: str, contact: _Contact) -> None:
         """The rule: of two members without a channel, the smaller ID calls, and the larger one
         sends a hello. After a failure or a lost channel, each repeats that with backoff, until
-        they have a channel or the other's inbox has no subscriber."""
-        failure_count = 0
+        they have a channel or the other's inbox has no subscriber, or one refuses the other."""
+        failure_count, known = 0, self._member_of(member)
+        if self.member_id < member and known.decision is not None:
+            await asyncio.wait({known.decision})
+            if is_refusal(known.decision):
+                spawn(self._try_send(member, {"refused": True}), self._tasks)
         while True:
             if contact.opened_at is not None:
                 await contact.changing.until(lambda: contact.channel is None)
                 if now_s() - contact.opened_at >= STABLE_S:
                     failure_count = 0
                 contact.opened_at, contact.has_greeted = None, False
+            elif _is_excluded(known):
+                break
             else:
                 error = await self._reach(member, contact, failure_count)
-                if contact.opened_at is not None:
+                if contact.opened_at is not None or _is_excluded(known):
                     continue
                 is_reply = error is None and failure_count == 0 and member < self.member_id
                 if is_reply:  # it needs no repeat, since the other member calls until it succeeds
@@ -372,6 +430,8 @@ class Room:
                 contact.has_greeted = False
                 await self._send(member, {"hello": True, **self._introduction})
         except AuroraError as error:
+            if self._member_of(member).has_refused_us:
+                return error
             if not contact.has_warned and _code_of(error) not in ORDINARY_CODES:
                 contact.has_warned = True
                 log.warning("cannot connect to a member of a room: %s; retrying", error)
@@ -398,7 +458,7 @@ class Room:
         contact.changing.changed()
         sender, link = self._member_of(channel.peer_id), channel._link
         assert link is not None
-        channel.metadata, sender.link = sender.metadata, link
+        channel.metadata, sender.link, sender.has_refused_us = sender.metadata, link, False
         self._outbox.joined(sender.id, link)
         self._emit("join", channel)
         link.listen(
@@ -423,6 +483,13 @@ class Room:
         if not has_channel and member not in self._unreachable and self._leaving is None:
             watching = spawn(self._watch_unreachable(member, error), self._tasks)
             self._unreachable[member] = _Unreachable(watching)
+
+    def _note_refusal(self, sender: Member) -> None:
+        if not sender.has_refused_us and sender.id not in self.members:
+            sender.has_refused_us = True
+            self._forget_failure(sender.id)  # such as a timeout while the member was deciding
+            error = AuroraLinkError(f"{sender.id}: {NOT_ADMITTED}", "refused")
+            self._note_failure(sender.id, error)
 
     def _forget_failure(self, member: str) -> None:
         if member in self._unreachable:
@@ -477,15 +544,18 @@ class Room:
     async def _publish_goodbye(self) -> None:
         """If it is lost, the others only keep their messages for longer."""
         if self._has_joined:
-            goodbye = {"member": self.member_id, "goodbye": True}
             with contextlib.suppress(AuroraError, asyncio.TimeoutError):
-                await wait_for(self._rooms.publish(self._group, goodbye), GOODBYE_MAX_S)
+                await wait_for(self._publish(self._group, {"goodbye": True}), GOODBYE_MAX_S)
 
     async def __aenter__(self) -> Room:
         return self
 
     async def __aexit__(self, *_exception: object) -> None:
         await self.leave()
+
+
+def _is_excluded(member: Member) -> bool:
+    return member.has_refused_us or is_refusal(member.decision)
 
 
 def _type_of(header: Header) -> Any:

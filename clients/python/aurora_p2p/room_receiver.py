@@ -44,6 +44,9 @@ class Member:
     # Includes each small message that was refused for lack of memory. If such a refusal is lost,
     # the repeated message must not count as delivered.
     refused: range = range(0)
+    decision: asyncio.Task[bool] | None = None  # of our `admit`
+    is_metadata_fixed: bool = False  # so that the channel has the metadata that `admit` saw
+    has_refused_us: bool = False
 
     def reply(self, kind: str, number: int, **fields: Any) -> None:
         if self.link is not None and self.link.is_supported:

@@ -10,6 +10,7 @@ import hashlib
 import unicodedata
 from typing import Any, Callable, TYPE_CHECKING
 
+from .admission import Admit
 from .errors import ROOM_PREFIX, AuroraArgumentError, AuroraError, AuroraRefused, AuroraStopped
 from .nodes import Message
 from .room import Room
@@ -45,13 +46,16 @@ class Rooms:
         self._subscribers: dict[str, set[Room]] = {}
         self._is_closed = False
 
-    async def join(self, group: str, metadata: dict[str, Any], max_bytes: float) -> Room:
+    async def join(
+        self, group: str, metadata: dict[str, Any], max_bytes: float,
+        derive_key: Callable[[], bytes] | None, admit: Admit | None,
+    ) -> Room:
         if self._is_closed:
             raise AuroraStopped("stopped")
-        room = Room(self, group, metadata, max_bytes)
+        room = Room(self, group, metadata, max_bytes, derive_key is not None, admit)
         self._rooms.add(room)
         try:
-            await room._join()
+            await room._join(derive_key)
         except BaseException:
             await room.leave()
             raise
@@ -96,7 +100,7 @@ class Rooms:
             if message.get("type") == "missed":
                 room._note_missed()
             else:
-                room._receive(message.get("data"))
+                room._unseal(message["group"], message.get("data"))
 
     async def close(self) -> None:
         self._is_closed = True

@@ -6,8 +6,10 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any, Awaitable, Callable, Mapping
 
+from .admission import Admission
 from .channel import Channel
 from .errors import AuroraLinkError
+from .identity import Identity
 
 
 @dataclass(frozen=True)
@@ -24,3 +26,6 @@ class Transport:
     incoming_failed: Callable[[str, AuroraLinkError], None] = lambda *_: None
     # How many incoming calls may be set up now. Its owner calls Calls.admit() when that grows.
     incoming_max: Callable[[], int] | None = None
+    identity: Identity | None = None  # signs the signalling messages
+    is_sealed: bool = False  # only those who know a room's password can send messages
+    admission: Admission | None = None  # decides on the calls that `accepts` has let through

@@ -1,0 +1,67 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Python's passwords and signatures with other libraries: the web client, and release 1.10.0."""
+
+import asyncio
+import contextlib
+
+import pytest
+
+from call_lab import CLIENTS
+from own_network import own_network  # noqa: F401 (a fixture)
+from rtc_peers import Runtime
+from test_python_verified_calls import SMALL, peer
+
+pytestmark = [pytest.mark.extended("needs root, aiortc and Chromium"),
+              pytest.mark.usefixtures("own_network")]  # fmt: skip
+
+
+async def test_identity_calls_and_answers_1_10_0(node, tmp_path):
+    with contextlib.closing(Runtime("python", tmp_path / "old", CLIENTS["1.10.0"])) as runtime:
+        caller, _ = [await asyncio.to_thread(runtime.peer, name, [node.url("")])
+                     for name in ("caller", "callee")]  # fmt: skip
+        async with peer(node, SMALL) as client:
+            await asyncio.to_thread(caller.connect, client.peer_id)
+            for channel in (await client.called.get(), await client.connect("callee")):
+                await channel.send("ping 1")
+                assert await channel.receive() == "pong 1" and not channel.is_verified
+            assert all("signature" in signal for signal in client.sent)
+        assert "Traceback" not in runtime.log()
+
+
+PAGE = """
+const { DiscoveryClient, Identity } = await import('/clients/web/aurora.js');
+const { joinRoom } = await import('/clients/web/aurora_room.js');
+const [url, pythonId] = %r;
+const room = await joinRoom(url, 'mixed', { password: 'caf\u00e9' });
+room.on('message', ({ data }) => room.send(data));
+const start = async () => {
+  const client = await DiscoveryClient.create(
+    { endpoints: [url], address: 'browser', identity: await Identity.create() });
+  client.on('connection', ({ channel }) => channel.send(`${channel.isVerified}`));
+  await client.startHeartbeat();
+  return client;
+};
+const [caller, callee] = window.clients = [await start(), await start()];
+const channel = await caller.connect(pythonId, { verify: true });
+return [channel.isVerified, callee.peerId];
+"""
+
+
+async def test_page_and_python_share_a_password_and_verify_each_other(cluster, tmp_path):
+    node = cluster.add("n0", ["--cors-origin", "*"]).wait_converged(120)
+    flags = ["--disable-features=WebRtcHideLocalIpsWithMdns", "--allow-loopback-in-peer-connection"]
+    with contextlib.closing(Runtime("chromium", tmp_path / "page", flags=flags)) as page:
+        async with peer(node, SMALL) as client:
+            script = PAGE % [node.url(""), client.peer_id]
+            is_verified, callee = await asyncio.to_thread(page.evaluate, script)
+            assert is_verified and (await client.called.get()).is_verified
+            channel = await client.connect(callee, verify=True)
+            assert channel.is_verified and await channel.receive() == "true"
+
+            room, events = await client.join_room("mixed", password="cafe\u0301"), asyncio.Queue()
+            room.on("join", events.put_nowait)
+            room.on("message", events.put_nowait)
+            await events.get()
+            await room.send("echo")
+            assert (await events.get()).data == "echo"
+        assert not (await asyncio.to_thread(page.call, "take_report"))["uncaught"]
