@@ -56,6 +56,11 @@ def _may_end(is_verified: bool | None, other: Call) -> bool:
     return bool(is_verified) or not (other.is_verified or other.needs_verified)
 
 
+def _relay_rank(call: Call) -> int:
+    """Orders the sessions of one attempt."""
+    return 0 if call.relays == "none" else 1 if call.relays == "one" else 2
+
+
 def ice_servers(fetch: Callable[[], Any]) -> IceServers:
     """Returns a cache of /v1/ice, which a client shares with its rooms."""
     return IceServers(lambda: Calls._past_rate_limit(fetch))
@@ -306,7 +311,11 @@ class Calls(Changing):
         if (admission := self.transport.admission) is None:
             self._enqueue(call, offer)
             return
-        shared = [one.decision for one in earlier if one.is_verified == is_verified]
+        # One connect() may need several sessions, and `admit` may wait for a person.
+        shared = [
+            one.decision for one in earlier
+            if one.is_verified == is_verified and _relay_rank(one) < _relay_rank(call)
+        ]
         call.decision = shared[-1] if shared else admission.decide(sender, is_verified)
         self._undecided.add(call)
         spawn(self._await_decision(call, offer), call.tasks)

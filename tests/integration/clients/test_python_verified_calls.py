@@ -9,7 +9,7 @@ import pathlib
 import pytest
 
 from own_network import own_network  # noqa: F401 (a fixture)
-from test_python_rtc import calls, offer, until
+from test_python_rtc import by_hand, calls, offer, until
 from aurora_p2p import AdmissionRequest, AsyncAuroraP2PClient, AuroraArgumentError, AuroraLinkError
 from aurora_p2p import Identity, signatures
 
@@ -85,6 +85,16 @@ async def test_each_side_knows_whether_the_other_is_verified(node):
         with pytest.raises(AuroraArgumentError, match="^verify: "):
             await one.connect(two.peer_id, verify="yes")
         assert await code_of(one.connect("nobody", verify=True)) == "unverified"
+
+
+async def test_client_without_calls_signs_its_refusal(node):
+    async with peer(node, "caller") as one:
+        signals = by_hand(one)
+        async with AsyncAuroraP2PClient(node.url(""), port=0, identity=LARGE) as two:
+            await two.start_heartbeat()
+            await one.send(two.peer_id, offer("s", round=1))
+            refusal = signatures.normalize(await signals.get())
+            assert refusal["end"] and signatures.is_signed(two.peer_id, "caller", refusal)
 
 
 async def test_verify_neither_reuses_nor_harms_an_unverified_call(node):
@@ -221,8 +231,8 @@ async def test_waiting_decisions_are_shared_bounded_and_cancelled(node, monkeypa
         return True
 
     async with peer(node, "host", admit=admit) as host, peer(node, "friend") as friend:
-        for session, key in (("a", SMALL), ("b", SMALL), ("c", None)):
-            signal = signatures.sign(key, "host", offer(session, round=1)["rtc"])
+        for session, key, relays in (("a", SMALL, "none"), ("b", SMALL, "one"), ("c", None, None)):
+            signal = signatures.sign(key, "host", offer(session, round=1, relays=relays)["rtc"])
             host._calls.receive(SMALL.peer_id, signal)
             if session == "b":
                 end = signatures.sign(SMALL, "host", {"session": "a", "end": "closed"})
@@ -230,9 +240,11 @@ async def test_waiting_decisions_are_shared_bounded_and_cancelled(node, monkeypa
         await friend.connect("host")
         assert [is_verified for is_verified, _ in waiting] == [True, False]
         assert not any(call._connection for call in host._calls._with_peer(SMALL.peer_id))
-        for caller in "xyz":
-            host._calls.receive(caller, offer(caller, round=1)["rtc"])
-            host._calls.receive(caller, {"session": caller, "end": "closed"})
+        for session in "xy":  # the second has no more relays, so it needs its own decision
+            host._calls.receive("other", offer(session, round=1)["rtc"])
+        for session in "xy":
+            host._calls.receive("other", {"session": session, "end": "closed"})
+        host._calls.receive("other", offer("z", round=1)["rtc"])
         await until(lambda: {"session": "z", "end": "too many incoming calls"} in host.sent)
         assert len(waiting) == 4
     assert all(future.cancelled() for _, future in waiting)
