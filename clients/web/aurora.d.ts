@@ -56,7 +56,7 @@ export type AuroraErrorCode =
   | 'no-websocket'
   /** This environment has no RTCPeerConnection. */
   | 'no-webrtc'
-  /** There is no network path to the other peer. Add a TURN server. */
+  /** There is no network path to the other peer. If there never was one, add a TURN server. */
   | 'no-path'
   /** One side's WebRTC implementation has rejected an offer or an answer. */
   | 'negotiation-failed'
@@ -72,12 +72,15 @@ export type AuroraErrorCode =
   | 'insecure-context'
   /** For jobs: no peer matches. */
   | 'nobody'
-  /** For jobs: all matching peers were busy until the timeout. The job was not started. */
+  /** For jobs: all matching peers were busy until the timeout. The job was not started. For
+   * requests: the handler's queue is full. */
   | 'busy'
   /** For jobs: no answer was received, and the job may have run. For rooms: a member has not
    * confirmed the message, and may have it. */
   | 'lost'
-  /** For jobs: the peer reported the error in `message`. */
+  /** The other side of the channel has no request handler. */
+  | 'no-handler'
+  /** For jobs and requests: the peer reported the error in `message`. */
   | 'failed'
   /** The caller aborted the signal, or the client was closed. */
   | 'aborted';
@@ -507,6 +510,62 @@ export interface TransferMethods {
             options?: SendBytesOptions): Promise<void>;
   /** Resolves with the next transfer. Rejects if that one fails, or if the channel closes. */
   receiveBytes(options?: ReceiveBytesOptions): Promise<Transfer>;
+  /**
+   * Sends JSON or bytes to the other side's request handler, and resolves with its reply. Several
+   * requests can be pending at once. Do not change large `data` until then.
+   */
+  request(data: unknown, options?: RequestOptions): Promise<Reply>;
+}
+
+export interface RequestOptions {
+  /** Up to 16 KiB of JSON about the data, such as a tensor's shape. */
+  description?: unknown;
+  /** How many milliseconds to wait without progress of the data. Default 120,000. */
+  timeout?: number;
+  /** A larger reply fails with `too-large`. Default 256 MiB. */
+  maxBytes?: number;
+  /** Reports the progress of a request of over 32 KiB. */
+  onProgress?: (progress: TransferProgress) => void;
+  /** Cancels the request with `aborted`. */
+  signal?: Browser<'AbortSignal'>;
+}
+
+export interface Reply {
+  /** JSON or an ArrayBuffer. */
+  data: any;
+  /** The handler's description, or null. */
+  description: any;
+}
+
+/**
+ * Returns the reply's data, or the result of `request.reply()`. It may be asynchronous. If it
+ * throws, the caller gets `failed` with the error's message.
+ */
+export type RequestHandler = (request: PeerRequest) => unknown;
+
+export interface PeerRequest {
+  /** JSON or an ArrayBuffer. */
+  data: any;
+  /** The caller's description, or null. */
+  description: any;
+  /** The caller's peer ID, or the member's ID. */
+  peerId: string;
+  /** True if the caller has proved that it holds the private key of that ID. */
+  isVerified: boolean;
+  /** Aborted when the caller no longer waits for the reply. */
+  signal: Browser<'AbortSignal'>;
+  /** Makes a reply with a description, which the handler must return. */
+  reply(data: unknown, description?: unknown): Reply;
+}
+
+/** These limits count all callers together. */
+export interface HandlerOptions {
+  /** How many requests are handled at once. Default 1. */
+  concurrency?: number;
+  /** How many further requests may wait. Others fail with `busy`. Default 64. */
+  queue?: number;
+  /** A larger request fails with `too-large`. Default 256 MiB. */
+  maxBytes?: number;
 }
 
 export interface Transfer {
@@ -627,6 +686,8 @@ export interface Room {
    * the error's `memberIds` names the others. Messages of up to 32 KiB keep their order.
    */
   send(data: unknown, options?: RoomSendOptions): Promise<string[]>;
+  /** Sets the function that handles the members' requests. */
+  handleRequests(handler: RequestHandler, options?: HandlerOptions): void;
   /** Shares a stream's tracks with present and later members, which get `stream`. */
   addStream(stream: Browser<'MediaStream'>, label?: string): void;
   /** Stops sharing a stream, without stopping its tracks. The members get `streamEnd`. */
@@ -870,6 +931,11 @@ export class DiscoveryClient extends Emitter<ClientEvents> {
          options?: { jobs?: number }): Promise<void>;
   /** Opens a direct WebRTC data channel to another peer. */
   connect(peerId: string, options?: ConnectOptions): Promise<PeerChannel>;
+  /**
+   * Sets the function that handles the requests on this client's calls, and accepts incoming calls.
+   * Others can call once startHeartbeat() has registered the peer.
+   */
+  handleRequests(handler: RequestHandler, options?: HandlerOptions): void;
   /**
    * Joins the room with this secret name, and keeps one channel to each other member. Anybody who
    * knows or guesses the name can join, so use `crypto.randomUUID()`. Registers no peer.

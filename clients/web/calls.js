@@ -6,6 +6,7 @@
 import { AuroraError, invalid } from './error.js';
 import { IceServers } from './ice_servers.js';
 import { warnOfNames } from './query.js';
+import { RequestQueue } from './request_queue.js';
 import { Call } from './rtc.js';
 import { END_CLOSED, END_NOT_ADMITTED, END_UNKNOWN_SESSION, parseSignal, summarize }
   from './signals.js';
@@ -105,6 +106,7 @@ const sessionKey = (peerId, session, description) =>
   JSON.stringify([peerId, session, summarize(description).connectionId]);
 
 export class Calls {
+  requestQueue = new RequestQueue();
   /** Each peer's calls, the oldest first. @type {Map<string, Call[]>} */
   #calls = new Map();
   /** Incoming calls without an open channel. @type {Map<Call, NamedTimers>} */
@@ -124,19 +126,19 @@ export class Calls {
   #environment;
 
   /**
-   * @param {Omit<import('./rtc.js').Environment, 'servers'> & {hasWebRtc?: () => boolean,
+   * @param {Omit<import('./rtc.js').Environment, 'servers' | 'requestQueue'>
+   *   & {hasWebRtc?: () => boolean,
    *   accepts: (peerId: string) => boolean, onChannel: (event: {peerId: string, channel: Channel,
    *   connection: RTCPeerConnection}) => void,
    *   onIncomingFailure?: (peerId: string, error: AuroraError) => void,
    *   admit?: import('./aurora.js').Admit,
    *   verify?: (peerId: string, signal: Signal, signature: unknown, offerSdp?: string)
    *     => Promise<boolean> | null,
-   *   pacing?: Pacing} & Pick<Platform, 'onResult'>
-   *   & import('./message_link.js').LinkListeners} options
+   *   pacing?: Pacing} & Pick<Platform, 'onResult'>} options
    */
   constructor(options) {
     const servers = new IceServers(options.transport.fetchServers, options.timers);
-    this.#environment = { ...options, servers };
+    this.#environment = { ...options, servers, requestQueue: this.requestQueue };
   }
 
   /** @param {string} peerId */

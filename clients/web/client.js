@@ -108,7 +108,7 @@ export class DiscoveryClient extends Working {
         fetchServers: this.#platform.fetchServers,
       },
       hasWebRtc,
-      accepts: () => this.hears('connection'),
+      accepts: () => this.hears('connection') || Boolean(this.#calls.requestQueue.handler),
       admit: options.admit,
       verify: (peerId, signal, signature, offerSdp) => (publicKeyOf(peerId)
         ? enqueue(verifySignal(peerId, this.peerId, signal, signature, offerSdp)) : null),
@@ -269,6 +269,10 @@ export class DiscoveryClient extends Working {
     await this.#awaitNode(options);
     if (peerId === this.peerId) throw invalid('peer_id', 'a client cannot connect to itself');
     return this.#calls.connect(peerId, options, performance.now() - startedAt);
+  }
+
+  handleRequests(handler, options) {
+    this.#calls.requestQueue.setHandler(handler, options);
   }
 
   async joinRoom(name, options) {

@@ -61,7 +61,7 @@ export class MessageLink {
   #sender;
   #receiver;
 
-  /** @param {import('./rtc.js').Environment & LinkListeners} environment
+  /** @param {import('./rtc.js').Environment} environment
    * @param {import('./negotiation.js').Negotiation} negotiation
    * @param {RTCPeerConnection['createDataChannel']} createChannel */
   constructor(environment, negotiation, createChannel) {

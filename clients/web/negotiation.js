@@ -31,6 +31,7 @@ const CANDIDATES_MS = 10000;
 /* When an unanswered change of tracks is reported, and how often the next change is looked for. */
 const ANSWER_MS = 30000;
 const TRACKS_POLL_MS = 1000;
+const LOST_ADVICE = 'the connection was lost; a side may be offline, suspended or too busy';
 
 /**
  * @typedef {import('./signals.js').Description} Description
@@ -125,6 +126,7 @@ export class Negotiation {
   #failureCount = 0;
   /** False from an interruption until the result of its first message. */
   #hasProbedPeer = false;
+  #hasConnected = false;
 
   /** @param {Environment} environment @param {SessionOptions} options
    * @param {() => void} onChange called when a public property may have changed */
@@ -508,6 +510,7 @@ export class Negotiation {
     if (this.state === 'ended') return;
     if (connectionState === 'connected') {
       this.state = 'connected';
+      this.#hasConnected = true;
       this.#timers.clear('path', 'restart');
     } else if (this.state === 'connecting') {
       if (connectionState === 'failed') this.#endWithoutPath();
@@ -543,7 +546,7 @@ export class Negotiation {
   /* --- The end of the session ---------------------------------------------------------------- */
 
   noPathError() {
-    const { advice } = this.#environment.servers;
+    const advice = this.#hasConnected ? LOST_ADVICE : this.#environment.servers.advice;
     return new AuroraError('no-path', `no network path to ${this.peerId}: ${advice}`);
   }
 

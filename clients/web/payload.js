@@ -35,15 +35,18 @@ function encodeJson(data) {
   }
 }
 
-/** @param {any} data @param {unknown} description @returns {Payload} */
-export function encodePayload(data, description) {
+/** @param {any} data @param {unknown} description @param {boolean} [copiesLarge]
+ * @returns {Payload} */
+export function encodePayload(data, description, copiesLarge) {
   const isBlob = Boolean(globalThis.Blob) && data instanceof Blob;
   const json = !(isBlob || data instanceof ArrayBuffer || ArrayBuffer.isView(data));
   const source = /** @type {any} */ (json ? encodeJson(data) : data), { size } = sourceOf(source);
   /* Reading a Blob takes time, in which later messages would overtake it. */
-  const small = isBlob || size > SMALL_MAX_BYTES ? undefined
-    : new Uint8Array(source.buffer ?? source, source.byteOffset, size).slice();
-  return { size, json, description: copyDescription(description), small, source };
+  const isSmall = !isBlob && size <= SMALL_MAX_BYTES;
+  const copy = isSmall || (copiesLarge && !isBlob && !json)
+    ? new Uint8Array(source.buffer ?? source, source.byteOffset, size).slice() : undefined;
+  return { size, json, description: copyDescription(description), source: copy ?? source,
+           small: isSmall ? copy : undefined };
 }
 
 /** Throws if the bytes are not JSON. @param {ArrayBuffer | Uint8Array} bytes @returns {any} */

@@ -207,6 +207,12 @@ export class Room extends Emitter {
     return this.#messages.send(data, options);
   }
 
+  /** @param {import('./aurora.js').RequestHandler} handler
+   * @param {import('./aurora.js').HandlerOptions} [options] */
+  handleRequests(handler, options) {
+    this.#calls.requestQueue.setHandler(handler, options);
+  }
+
   /** @param {MediaStream} stream */
   addStream(stream, label = '') {
     this.#streams.add(stream, label);

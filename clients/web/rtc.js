@@ -5,6 +5,7 @@ import { AuroraError, droppedError } from './error.js';
 import { holdEvents } from './held_events.js';
 import { MessageLink } from './message_link.js';
 import { Negotiation } from './negotiation.js';
+import { Requests } from './requests.js';
 import { END_CLOSED, END_UNKNOWN_SESSION } from './signals.js';
 import { NamedTimers } from './timers.js';
 import { Transfers } from './transfers.js';
@@ -22,7 +23,8 @@ const PROGRESS_CHECK_MS = 500;
  *   & {connection: RTCPeerConnection, closeReason: AuroraError | null,
  *   isVerified: boolean}} Channel
  * @typedef {Omit<import('./negotiation.js').Environment, 'transport'>
- *   & {transport: import('./call_trust.js').Transport}} Environment
+ *   & import('./message_link.js').LinkListeners & {transport: import('./call_trust.js').Transport,
+ *   requestQueue: import('./request_queue.js').RequestQueue}} Environment
  * @typedef {{onChange: (call: Call) => void, onChannel: (channel: Channel) => void}} Listeners
  */
 
@@ -61,6 +63,8 @@ export class Call {
   #transfers = /** @type {any} */ (null);
   /** Likewise. @type {MessageLink} */
   #link = /** @type {any} */ (null);
+  /** Likewise. @type {Requests} */
+  #requests = /** @type {any} */ (null);
   #isClosing = false;
   #environment;
   #listeners;
@@ -100,6 +104,7 @@ export class Call {
       for (const channel of this.#channels) channel.closeReason ??= error;
       this.#channels.clear();
       this.#transfers?.end();
+      this.#requests?.close();
       this.#link?.close();
     } else if (connection && !this.#transfers) this.#attach(connection);
     else if (this.#link) this.#link.isInterrupted = state === 'interrupted';
@@ -112,7 +117,14 @@ export class Call {
     const { createDataChannel, close } = connection;
     const createHidden = createDataChannel.bind(connection);
     this.#transfers = new Transfers(this.negotiation, createHidden);
-    this.#link = new MessageLink(this.#environment, this.negotiation, createHidden);
+    this.#link = new MessageLink({
+      ...this.#environment,
+      onMessage: (link, incoming) => {
+        this.#requests.receive(incoming);
+        this.#environment.onMessage?.(link, incoming);
+      },
+    }, this.negotiation, createHidden);
+    this.#requests = new Requests(this.#environment, this.#link, this.trust);
     connection.createDataChannel = (...given) =>
       this.#track(createDataChannel.apply(connection, given));
     connection.close = () => {
@@ -167,6 +179,7 @@ export class Call {
     });
     channel.addEventListener('close', () => this.#onChannelClose(channel));
     this.#transfers.addMethods(channel); /* after that listener, which sets `closeReason` */
+    channel.request = (data, options = {}) => this.#requests.send(channel, data, options);
     holdEvents(channel, 'message', peerId, this.#defer); /* last, as it may delay `close` */
     if (this.#isClosing) channel.close();
     else if (channel.readyState === 'open') opened();

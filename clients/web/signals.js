@@ -28,7 +28,7 @@ const INTERFACE_BITS = 0xffe0ff;
 
 /** Returns what this client supports, as fields of its message in the first round. */
 export const announcement = () =>
-  ({ compression: supportedCompression(), features: ['messages', 'streams'] });
+  ({ compression: supportedCompression(), features: ['messages', 'streams', 'requests'] });
 
 /** Returns the well-formed fields of another peer's message.
  * @param {any} received has a session @returns {Signal} */

@@ -59,6 +59,13 @@ export const cancelledError = (peerId) =>
 export const closedError = (peerId) =>
   new AuroraError('unavailable', `${peerId}: the channel is closed`, { peerId });
 
+/** @param {import('./rtc.js').Channel} channel @param {string} peerId */
+export function checkOpen({ readyState, closeReason }, peerId) {
+  if (readyState === 'connecting')
+    throw new AuroraError('unavailable', `${peerId}: the channel is not open yet`);
+  if (readyState !== 'open') throw closeReason ?? closedError(peerId);
+}
+
 /** @param {string} peerId @param {string} what */
 export const unsupportedError = (peerId, what) =>
   new AuroraError('unsupported', `${peerId} needs Aurora 1.11.0 or later for ${what}`, { peerId });

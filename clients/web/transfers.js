@@ -4,7 +4,7 @@
  * Transfers use a further data channel for each direction, which the application never sees. So
  * they neither mix with the parent channel's messages, nor delay them. */
 import { AuroraError } from './error.js';
-import { closedError } from './transfer_messages.js';
+import { checkOpen, closedError } from './transfer_messages.js';
 import { Receiver } from './transfer_receiver.js';
 import { Sender } from './transfer_sender.js';
 
@@ -47,21 +47,13 @@ export class Transfers {
     /* held_events.js may repeat `close`, when another channel already has the stream ID. */
     parent.addEventListener('close', () => this.#onParentClose(parent), { once: true });
     parent.sendBytes = async (data, options = {}) => {
-      this.#check(parent);
+      checkOpen(parent, this.#negotiation.peerId);
       return this.#senderOf(parent).send(data, options);
     };
     parent.receiveBytes = async (options = {}) => {
-      this.#check(parent);
+      checkOpen(parent, this.#negotiation.peerId);
       return this.#receiverOf(String(parent.id)).receive(options);
     };
-  }
-
-  /** @param {Channel} parent */
-  #check({ readyState, closeReason }) {
-    const { peerId } = this.#negotiation;
-    if (readyState === 'connecting')
-      throw new AuroraError('unavailable', `${peerId}: the channel is not open yet`);
-    if (readyState !== 'open') throw closeReason ?? closedError(peerId);
   }
 
   /** @param {Channel} parent */

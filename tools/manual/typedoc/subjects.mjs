@@ -34,6 +34,12 @@ export const SUBJECTS = [
     names: 'TransferMethods SendBytesOptions ReceiveBytesOptions Transfer TransferProgress',
   },
   {
+    title: 'Requests',
+    text: '[`channel.request()`](#transfermethodsrequest) sends a request to the handler of the '
+      + 'other side. [Requests](requests.md) has the exact rules.',
+    names: 'RequestOptions Reply RequestHandler PeerRequest HandlerOptions',
+  },
+  {
     title: 'STUN and TURN for other libraries',
     text: 'Import these from `aurora-p2p/ice.js`.',
     names: 'loadIceConfig IceConfig',
