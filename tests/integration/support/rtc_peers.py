@@ -219,11 +219,13 @@ class Runtime:
         and import any of the repository's modules, by a path like '/tests/web/...'."""
         return self.call("evaluate", body)
 
-    def peer(self, peer_id: str, endpoints: Sequence[str], api_key: str | None = None) -> Peer:
-        """Returns a peer that is registered, and accepts calls."""
-        self.call("create", peer_id, list(endpoints), api_key)
-        self.call("send_message", peer_id, peer_id, "ready")  # waits until its WebSocket is open
-        return Peer(self, peer_id)
+    def peer(self, peer_id: str | None, endpoints: Sequence[str], api_key: str | None = None,
+             has_admit: bool = False) -> Peer:  # fmt: skip
+        """Returns a peer that is registered, and accepts calls. Without an ID, it gets a new
+        identity. With `has_admit`, each caller waits for Peer.decide()."""
+        own_id = self.call("create", peer_id, list(endpoints), api_key, has_admit)
+        self.call("send_message", own_id, own_id, "ready")  # waits until its WebSocket is open
+        return Peer(self, own_id)
 
     def member(self, key: str, endpoints: Sequence[str], room: str,
                api_key: str | None = None) -> Member:  # fmt: skip
@@ -295,6 +297,19 @@ class Peer:
     def accept(self) -> Channel:
         """Waits for the channel of the next `connection` event."""
         return Channel(self, self.call("accept"))
+
+    def applicant(self, peer_id: str) -> dict[str, Any]:
+        """Waits until `admit` is called for that peer. Returns the first such call's `index`,
+        `is_verified` and `metadata`."""
+
+        def found() -> list[dict[str, Any]]:
+            return [{**each, "index": index} for index, each in enumerate(self.call("applicants"))
+                    if each["peer_id"] == peer_id]  # fmt: skip
+
+        return wait_until(found, TIMEOUT_S, f"{self.id}: admit is called for {peer_id}")[0][0]
+
+    def decide(self, peer_id: str, admits: bool) -> None:
+        self.call("decide", self.applicant(peer_id)["index"], admits)
 
     def close(self) -> None:
         self.call("close")

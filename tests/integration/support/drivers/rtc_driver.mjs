@@ -68,15 +68,28 @@ async function digestOf(data) {
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
 }
 
+/** Returns the option `admit`, which waits for the command `decide`. @param {any} peer */
+const admitOption = (peer) => ({
+  admit: ({ peerId, isVerified, metadata }) => new Promise((resolve) => {
+    peer.applicants.push({ peer_id: peerId, is_verified: isVerified, metadata, resolve });
+  }),
+});
+
 const commands = {
-  async create(peerId, endpoints, apiKey) {
-    const { DiscoveryClient } = await import(CLIENT_URL);
-    const client = await DiscoveryClient.create(
-      { peerId, endpoints, address: 'browser', apiKey: apiKey ?? undefined });
-    const peer = peers[peerId] = { client, channels: [], seen: [], incoming: [] };
+  /* A peer without an ID gets a new identity. */
+  async create(peerId, endpoints, apiKey, hasAdmit) {
+    const { DiscoveryClient, Identity } = await import(CLIENT_URL);
+    const peer = { channels: [], seen: [], incoming: [], applicants: [] };
+    const client = peer.client = await DiscoveryClient.create({
+      endpoints, address: 'browser', apiKey: apiKey ?? undefined,
+      ...(peerId ? { peerId } : { identity: await Identity.create() }),
+      ...(hasAdmit && admitOption(peer)),
+    });
+    peers[client.peerId] = peer;
     client.on('connection',
               (event) => peer.incoming.push(observe(peer, event.peerId, event.channel)));
     await client.startHeartbeat();
+    return client.peerId;
   },
 
   async create_member(id, endpoints, apiKey, name) {
@@ -87,6 +100,23 @@ const commands = {
     room.on('join', ({ memberId, channel }) => observe(peer, memberId, channel));
     return room.memberId;
   },
+
+  /* `options` go to the module for rooms as they are. */
+  async create_member_with(id, endpoints, name, options, hasAdmit) {
+    const { joinRoom } = await import('/clients/web/aurora_room.js');
+    const peer = peers[id] = { channels: [], seen: [], applicants: [], unreachable: [] };
+    const room = await joinRoom(endpoints, name,
+                                { ...options, ...(hasAdmit && admitOption(peer)) });
+    peer.client = { close: () => room.leave() };
+    room.on('join', ({ memberId, channel }) => observe(peer, memberId, channel));
+    room.on('unreachable', ({ memberId, error }) => peer.unreachable.push([memberId, error.code]));
+    return room.memberId;
+  },
+
+  unreachable: (id) => peers[id].unreachable,
+  applicants: (id) => peers[id].applicants,
+  decide: (id, index, admits) => peers[id].applicants[index].resolve(admits),
+  is_verified: (id, index) => peers[id].channels[index].isVerified,
 
   async connect(id, otherId, timeoutS, options) {
     const peer = peers[id];

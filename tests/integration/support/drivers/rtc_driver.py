@@ -17,7 +17,7 @@ from typing import Any
 
 import aiortc  # noqa: F401 (a later import would block the event loop during the first call)
 
-from aurora_p2p import AsyncAuroraP2PClient, AuroraLinkError
+from aurora_p2p import AsyncAuroraP2PClient, AuroraLinkError, Identity
 
 peers: dict[str, Peer] = {}
 tasks: set[asyncio.Task[None]] = set()  # the event loop keeps only weak references
@@ -34,11 +34,28 @@ def describe(error: BaseException) -> dict[str, Any]:
     return {"error": text, "code": getattr(error, "code", None)}
 
 
+class Admission:
+    """The option `admit`, which waits for the command `decide`."""
+
+    def __init__(self, is_used: bool = False) -> None:
+        self.option: dict[str, Any] = {"admit": self._admit} if is_used else {}
+        self.applicants: list[dict[str, Any]] = []
+        self.decisions: list[asyncio.Future[bool]] = []
+
+    async def _admit(self, applicant: Any) -> bool:
+        self.applicants.append({"peer_id": applicant.peer_id, "is_verified": applicant.is_verified,
+                                "metadata": dict(applicant.metadata)})  # fmt: skip
+        self.decisions.append(asyncio.get_running_loop().create_future())
+        return await self.decisions[-1]
+
+
 class Peer:
     """The public methods are the commands."""
 
-    def __init__(self, client: AsyncAuroraP2PClient) -> None:
+    def __init__(self, client: AsyncAuroraP2PClient, admission: Admission | None = None) -> None:
         self._client = client
+        self._admission = admission or Admission()
+        self._unreachable: list[tuple[str, str]] = []
         self._channels: list[Any] = []
         self._seen: list[dict[str, Any]] = []
         self._received_bytes = 0
@@ -109,10 +126,24 @@ class Peer:
     async def received_bytes(self) -> int:
         return self._received_bytes
 
-    async def join_room(self, name: str) -> str:
-        room = await self._client.join_room(name)
+    async def join_room(self, name: str, options: dict[str, Any] | None = None) -> str:
+        room = await self._client.join_room(name, **(options or {}), **self._admission.option)
         room.on("join", self._observe)
+        if options is not None:  # older releases lack the event
+            room.on("unreachable", lambda id, error: self._unreachable.append((id, error.code)))
         return room.member_id
+
+    async def unreachable(self) -> list[tuple[str, str]]:
+        return self._unreachable
+
+    async def applicants(self) -> list[dict[str, Any]]:
+        return self._admission.applicants
+
+    async def decide(self, index: int, admits: bool) -> None:
+        self._admission.decisions[index].set_result(admits)
+
+    async def is_verified(self, index: int) -> bool:
+        return self._channels[index].is_verified
 
     async def send_and_close(self, index: int, count: int, size: int) -> None:
         for _ in range(count):
@@ -132,10 +163,16 @@ class Peer:
         return replies
 
 
-async def create(peer_id: str, endpoints: list[str], api_key: str | None) -> None:
-    client = AsyncAuroraP2PClient(endpoints, peer_id, 0, api_key=api_key)
-    peers[peer_id] = Peer(client)
+async def create(
+    peer_id: str | None, endpoints: list[str], api_key: str | None, has_admit: bool = False
+) -> str:
+    """A peer without an ID gets a new identity."""
+    admission, identity = Admission(has_admit), None if peer_id else Identity(os.urandom(32))
+    client = AsyncAuroraP2PClient(endpoints, peer_id, 0, api_key=api_key, identity=identity,
+                                  **admission.option)  # fmt: skip
+    peers[client.peer_id] = Peer(client, admission)
     await client.__aenter__()
+    return client.peer_id
 
 
 async def create_member(key: str, endpoints: list[str], api_key: str | None, name: str) -> str:
@@ -143,11 +180,20 @@ async def create_member(key: str, endpoints: list[str], api_key: str | None, nam
     return await peers[key].join_room(name)
 
 
+async def create_member_with(
+    key: str, endpoints: list[str], name: str, options: dict[str, Any], has_admit: bool
+) -> str:
+    peers[key] = Peer(AsyncAuroraP2PClient(endpoints, auto_register=False), Admission(has_admit))
+    return await peers[key].join_room(name, options)
+
+
 async def dispatch(name: str, args: list[Any]) -> Any:
     if name == "create":
         return await create(*args)
     if name == "create_member":
         return await create_member(*args)
+    if name == "create_member_with":
+        return await create_member_with(*args)
     return await getattr(peers[args[0]], name)(*args[1:])
 
 
