@@ -4,7 +4,7 @@
 #   docker build -f Containerfile -t localhost/aurora .
 #   podman build --format docker -t localhost/aurora .     (the default format drops HEALTHCHECK)
 FROM docker.io/library/debian:bookworm-slim AS build
-RUN apt-get update && apt-get install -y --no-install-recommends make ca-certificates
+RUN apt-get update && apt-get install -y --no-install-recommends make ca-certificates zopfli
 COPY . /source
 RUN cd /source && make static INSTALL_PACKAGES=yes && packaging/image build /image
 

@@ -51,14 +51,24 @@ for pair in "$@"; do
     case $url in
     /sim) script="$script 'wasm-unsafe-eval'" ;; # allows WebAssembly, but not eval()
     esac
-    gzip -9n <"$file" >"$packed/$count.gz"
+    compressed=$packed/$count.gz
+    # Every visitor waits for a bundle. zopfli compresses better, but slowly, so its result is kept.
+    if [ "$file" != "${file%.bundle.js}" ] && command -v zopfli >/dev/null; then
+        compressed=$packed/$etag.gz
+        if [ ! -e "$compressed" ]; then
+            zopfli -c "$file" >"$compressed.new"
+            mv "$compressed.new" "$compressed"
+        fi
+    else
+        gzip -9n <"$file" >"$compressed"
+    fi
     # The labels are global, because -flto may put the table into another object.
     labels="page_$count, page_${count}_end, packed_$count, packed_${count}_end"
     cat <<C
 
 __asm__(".globl $labels\\n.hidden $labels\\n"
         ".pushsection .rodata\\n.balign 16\\npage_$count:\\n.incbin \"$file\"\\n"
-        "page_${count}_end:\\n.byte 0\\npacked_$count:\\n.incbin \"$packed/$count.gz\"\\n"
+        "page_${count}_end:\\n.byte 0\\npacked_$count:\\n.incbin \"$compressed\"\\n"
         "packed_${count}_end:\\n.byte 0\\n.popsection");
 extern const char page_$count[] __attribute__((visibility("hidden")));
 extern const char page_${count}_end[] __attribute__((visibility("hidden")));

@@ -7,8 +7,8 @@ from __future__ import annotations
 import contextlib
 import gzip
 import re
-import shutil
 import socket
+import subprocess
 import urllib.request
 from pathlib import Path
 from types import SimpleNamespace
@@ -89,7 +89,7 @@ def start_haproxy(stack: contextlib.ExitStack, file: Path, config: str, port: in
     return haproxy
 
 
-@pytest.mark.skipif(not shutil.which("esbuild"), reason="without esbuild, nodes serve the sources")
+@pytest.mark.extended("needs esbuild and zopfli")
 @pytest.mark.parametrize("entry, limit", [(ENTRY, COMPRESSED_MAX_BYTES),
                                           (ROOM_ENTRY, ROOM_MAX_BYTES)])  # fmt: skip
 def test_only_the_entry_points_are_bundles_and_they_are_small(
@@ -116,7 +116,7 @@ def test_a_recent_esbuild_also_gives_a_small_bundle_for_safari_15(tmp_path: Path
     bundle = tmp_path / "aurora.mjs"
     harness.run("node/daemon/app/bundle.sh", npm.PACKAGES / ".bin/esbuild", ENTRY[1:], bundle,
                 cwd=releases.ROOT)
-    assert len(gzip.compress(bundle.read_bytes())) <= COMPRESSED_MAX_BYTES
+    assert len(subprocess.check_output(["zopfli", "-c", bundle])) <= COMPRESSED_MAX_BYTES
     assert "static{" not in bundle.read_text()
     script = f"console.log(String(new (await import('{bundle.as_uri()}')).DiscoveryClient()))"
     assert harness.run("node", "--input-type=module", "-e", script) == "[object DiscoveryClient]\n"
