@@ -121,8 +121,9 @@ export class Calls {
   #closed = null;
   #onLastCallEnd = () => {};
   #isUpdateDue = false;
-  /** Calls of `admit` that have not returned. */
-  #decisionCount = 0;
+  /** Calls of `admit` that have not returned.
+   * @type {Set<{peerId: string, isVerified: boolean, result: Promise<boolean>}>} */
+  #decisions = new Set();
   #environment;
 
   /**
@@ -356,7 +357,7 @@ export class Calls {
 
   /** A decision counts until `admit` returns, although its call may end sooner. */
   get isFull() {
-    return this.#decidedCount + this.#decisionCount >= UNFINISHED_MAX + QUEUED_MAX;
+    return this.#decidedCount + this.#decisions.size >= UNFINISHED_MAX + QUEUED_MAX;
   }
 
   /** The unfinished incoming calls that do not wait for `admit`. */
@@ -364,18 +365,21 @@ export class Calls {
     return [...this.#unfinished.keys()].filter((call) => !call.isAwaitingDecision).length;
   }
 
-  /** Calls `admit`, and never rejects. @param {string} peerId @returns {Promise<boolean>} */
-  async decide(peerId, isVerified = false) {
+  /** Calls `admit`, and never rejects. A caller that keeps trying shares its latest decision,
+   * because `admit` may ask a person. @param {string} peerId @returns {Promise<boolean>} */
+  decide(peerId, isVerified = false) {
     const { admit } = this.#environment;
-    this.#decisionCount++;
-    try {
-      return Boolean(await admit?.({ peerId, isVerified, metadata: {} }));
-    } catch (error) {
-      console.error(`aurora: refusing ${peerId}, because admit has failed:`, error);
-      return false;
-    } finally {
-      this.#decisionCount--;
-    }
+    const latest = [...this.#decisions].filter((one) =>
+      one.peerId === peerId && one.isVerified === isVerified)[UNFINISHED_PER_PEER_MAX - 1];
+    if (latest) return latest.result;
+    const result = (async () => Boolean(await admit?.({ peerId, isVerified, metadata: {} })))()
+      .catch((error) => {
+        console.error(`aurora: refusing ${peerId}, because admit has failed:`, error);
+        return false;
+      }).finally(() => this.#decisions.delete(decision));
+    const decision = { peerId, isVerified, result };
+    this.#decisions.add(decision);
+    return result;
   }
 
   /** @param {Call} call incoming @param {Call[]} unfinished the caller's others */

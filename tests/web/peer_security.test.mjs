@@ -176,7 +176,7 @@ for (const how of ['resolve', 'reject'])
 
 testCalls('waiting decisions are bounded, even if their calls have ended', async (pair) => {
   const { world, ben, advance, asked } = pair;
-  const offer = (i) => ben.page.receive('anna', {
+  const offer = (i) => ben.page.receive(`caller-${i >> 1}`, {
     session: `s${i}`, round: 1, relays: 'none', description: { type: 'offer', sdp: '' } });
   for (let i = 0; i < 1100; i++) offer(i);
   await advance(1000);
@@ -187,6 +187,20 @@ testCalls('waiting decisions are bounded, even if their calls have ended', async
   offer(2000);
   await advance(100);
   assert.equal(asked.length, 1089);
+}, askLater);
+
+testCalls('a caller that keeps trying has two decisions, and shares the later', async (pair) => {
+  const { anna, advance, asked } = pair;
+  for (let i = 0; i < 5; i++) {
+    anna.page.connect('ben', { timeout: 1000 });
+    await advance(2000);
+  }
+  const last = anna.page.connect('ben');
+  await advance(2000);
+  assert.equal(asked.length, 2);
+  asked[1].resolve(true);
+  await advance(2000);
+  assert(last.channel);
 }, askLater);
 
 testCalls('an unverified session does not share a verified one\'s decision', async (pair) => {

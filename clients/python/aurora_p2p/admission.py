@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from .room_receiver import Member
 
 NOT_ADMITTED = "not admitted"  # the reason in a refusal's `end`
+WAITING_PER_CALLER_MAX = 2
 
 
 @dataclass(frozen=True)
@@ -52,9 +53,17 @@ class Admission:
     def __init__(self, admit: Admit) -> None:
         self._admit = admit
         self.waiting: set[asyncio.Task[bool]] = set()
+        self._callers: dict[asyncio.Task[bool], tuple[str, bool]] = {}  # the oldest first
 
     def decide(self, peer_id: str, is_verified: bool) -> asyncio.Task[bool]:
-        return spawn(self._run(AdmissionRequest(peer_id, is_verified, {})), self.waiting)
+        """A caller that keeps trying shares its latest decision, as `admit` may ask a person."""
+        own = [one for one, caller in self._callers.items() if caller == (peer_id, is_verified)]
+        if len(own) >= WAITING_PER_CALLER_MAX:
+            return own[-1]
+        decision = spawn(self._run(AdmissionRequest(peer_id, is_verified, {})), self.waiting)
+        self._callers[decision] = peer_id, is_verified
+        decision.add_done_callback(self._callers.pop)
+        return decision
 
     async def _run(self, request: AdmissionRequest) -> bool:
         try:

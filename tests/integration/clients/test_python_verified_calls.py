@@ -248,3 +248,21 @@ async def test_waiting_decisions_are_shared_bounded_and_cancelled(node, monkeypa
         await until(lambda: {"session": "z", "end": "too many incoming calls"} in host.sent)
         assert len(waiting) == 4
     assert all(future.cancelled() for _, future in waiting)
+
+
+async def test_a_caller_that_keeps_trying_has_two_decisions(node):
+    waiting = []
+
+    def admit(_):
+        waiting.append(asyncio.get_running_loop().create_future())
+        return waiting[-1]
+
+    async with peer(node, "host", admit=admit) as host, peer(node, "guest") as guest:
+        for session in "vwxyz":
+            host._calls.receive("guest", offer(session, round=1)["rtc"])
+            host._calls.receive("guest", {"session": session, "end": "closed"})
+        connecting = asyncio.ensure_future(guest.connect("host"))
+        await until(lambda: host._calls._with_peer("guest"))
+        assert len(waiting) == 2
+        waiting[1].set_result(True)
+        await assert_works(await connecting, await host.called.get())
