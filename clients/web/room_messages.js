@@ -26,6 +26,7 @@ const REMEMBERED_MAX = 4096;
  * @property {number} size
  * @property {boolean} isLarge
  * @property {number} createdAt the count of checks
+ * @property {boolean} isOptional it is for all members, and this one may have left before it
  *
  * @typedef {object} Outbox
  * @property {Map<number, Delivery>} deliveries by message ID, in order
@@ -53,6 +54,8 @@ function parseRecipients(to) {
 /** @param {string} id @param {string} cause */
 const lostError = (id, cause) =>
   new AuroraError('lost', `${id} has not confirmed the message: ${cause}`, { peerId: id });
+/* Marks a member that was no recipient after all. */
+const HAD_LEFT = new Error();
 const abortedError = () => new AuroraError('aborted', 'the message was cancelled');
 
 /**
@@ -110,7 +113,8 @@ export class RoomMessages {
     if (!outbox || outbox.link) return;
     this.#timers.clear(id);
     this.#outboxes.delete(id);
-    for (const { settle } of outbox.deliveries.values()) settle(lostError(id, 'it has left'));
+    for (const { settle, isOptional } of outbox.deliveries.values())
+      settle(isOptional ? HAD_LEFT : lostError(id, 'it has left'));
   }
 
   /** A member's inbox has no subscriber. If it has also closed its channel, it has left, and is not
@@ -148,20 +152,22 @@ export class RoomMessages {
         sentBytes[index] = bytes;
         const sum = sentBytes.reduce((total, one) => total + one);
         reportProgress(options, payload, Math.floor(sum / ids.length));
-      })));
-    const failures = /** @type {AuroraError[]} */ (errors.filter(Boolean));
-    if (failures.length === 0) return ids;
+      }, to === undefined)));
+    /** @param {Error | undefined} error */
+    const isFailure = (error) => error && error !== HAD_LEFT;
+    const failures = /** @type {AuroraError[]} */ (errors.filter(isFailure));
+    if (failures.length === 0) return ids.filter((_, index) => !errors[index]);
     const { code } = signal?.aborted ? abortedError() : failures[0];
     const text = [...new Set(failures.map(({ message }) => message))].join('; ');
-    const memberIds = ids.filter((_, index) => errors[index]);
+    const memberIds = ids.filter((_, index) => isFailure(errors[index]));
     throw Object.assign(new AuroraError(code, text), { memberIds });
   }
 
   /** @param {string} id @param {{type: string, id: number}} header
    * @param {import('./payload.js').Payload} [payload] @param {AbortSignal} [signal]
-   * @param {(bytes: number) => void} [onProgress]
+   * @param {(bytes: number) => void} [onProgress] @param {boolean} [isForAll]
    * @returns {Promise<Error | undefined>} */
-  async #deliver(id, header, payload, signal, onProgress) {
+  async #deliver(id, header, payload, signal, onProgress, isForAll) {
     const outbox = this.#outboxes.get(id);
     if (!outbox || !this.#isRecipient(id)) return lostError(id, 'it is not in the room');
     const { link, deliveries } = outbox;
@@ -180,7 +186,11 @@ export class RoomMessages {
       const delivery = {
         size: payload?.size ?? 0, isLarge: Boolean(payload && !payload.small),
         createdAt: this.#checkCount, cancel: () => {},
-        transmit: (over) => { delivery.cancel = over.send(header, payload, onPart, onError); },
+        isOptional: Boolean(isForAll && outbox.wasClosed),
+        transmit: (over) => {
+          delivery.isOptional = false;
+          delivery.cancel = over.send(header, payload, onPart, onError);
+        },
         settle: (error) => {
           deliveries.delete(header.id);
           delivery.cancel();

@@ -248,9 +248,14 @@ const DEPARTURES = {
 for (const [what, depart] of Object.entries(DEPARTURES))
   testRoom(`a member that ${what} is no recipient`, async ({ anna, ben, cleo, advance }) => {
     const pending = send(anna, bytesOf(3e6), { to: ben.id });
+    let atOnce, toBen;
+    anna.room.on('leave', () => {
+      [atOnce, toBen] = [send(anna, 'ben has left'), send(anna, 'bye', { to: ben.id })];
+    });
     depart(ben);
     await advance(2000);
-    assert.equal(pending.error?.code, 'lost');
+    assert.deepEqual([pending.error?.code, toBen.error?.code], ['lost', 'lost']);
+    assert.deepEqual(atOnce.ids, [cleo.id]);
     const result = send(anna, 'hi');
     await advance(1000);
     assert.deepEqual(result.ids, [cleo.id]);

@@ -20,6 +20,8 @@ TICK_S = 1.0
 STALLED_MAX_TICKS = 60  # how long a message waits without progress
 ABSENT_MAX_TICKS = 60  # how long a member without a channel remains a recipient
 
+HAD_LEFT = "had left"  # the outcome for a member that was no recipient after all
+
 CAUSES = {
     "lost": "the member has left or is unknown, or there was no progress for 60 s",
     "too-large": "the message exceeds the member's limit or memory",
@@ -68,6 +70,7 @@ class _Message(Changing):
 class _Delivery:
     message: _Message
     started_tick: int
+    is_optional: bool  # it is for all members, and this one may have left before it
     transfer: asyncio.Task[None] | None = None
 
     def stop_transfer(self) -> None:
@@ -114,13 +117,14 @@ class Outbox(Changing):
         message = _Message(self._last_number, payload, ids, on_progress)
         try:
             for member in ids:
-                self._start(member, message)
+                self._start(member, message, is_for_all=to is None)
             await message.until(lambda: len(message.outcomes) == len(ids))
         finally:
             for member in ids:
                 if member in self._recipients:
                     self._finish(self._recipients[member], message.number, "aborted")
             payload.view.release()  # a bytearray cannot be resized while it has a view
+        ids = [one for one in ids if message.outcomes[one] != HAD_LEFT]
         if failures := {one: code for one in ids if (code := message.outcomes[one])}:
             raise _send_error(failures)
         return ids
@@ -128,21 +132,22 @@ class Outbox(Changing):
     def _is_expected(self, recipient: _Recipient) -> bool:
         return recipient.link is not None or self._tick - recipient.lost_tick <= ABSENT_MAX_TICKS
 
-    def _start(self, member: str, message: _Message) -> None:
+    def _start(self, member: str, message: _Message, is_for_all: bool) -> None:
         recipient = self._recipients.get(member)
         if recipient is None or not self._is_expected(recipient):
             message.outcomes[member] = "lost"
         elif not recipient.is_supported:
             message.outcomes[member] = "unsupported"
         else:
-            delivery = recipient.pending[message.number] = _Delivery(message, self._tick)
+            delivery = _Delivery(message, self._tick, is_for_all and recipient.was_closed)
+            recipient.pending[message.number] = delivery
             self._transmit(recipient, delivery)
             self._keep_ticking()
 
     def _transmit(self, recipient: _Recipient, delivery: _Delivery) -> None:
         if recipient.link is None:
             return
-        message = delivery.message
+        message, delivery.is_optional = delivery.message, False
         delivery.transfer = recipient.link.send(
             {"type": "message", "id": message.number}, message.payload,
             functools.partial(self._note_progress, recipient, message),
@@ -219,8 +224,9 @@ class Outbox(Changing):
             self._forget(recipient, "lost")
 
     def _forget(self, recipient: _Recipient, code: str) -> None:
-        for number in list(recipient.pending):
-            self._finish(recipient, number, code)
+        for number, delivery in list(recipient.pending.items()):
+            had_left = delivery.is_optional and code == "lost"
+            self._finish(recipient, number, HAD_LEFT if had_left else code)
         del self._recipients[recipient.id]
 
     # --- Time ---

@@ -189,6 +189,5 @@ def test_a_reloaded_firefox_page_is_no_recipient(room: Room) -> None:
         frame.contentWindow.location.reload();""")
     staying.wait_for("named('join').length === 2 && named('leave').length === 1")
     outcome = "room.send('hi').catch(({ message }) => message)"
-    assert "no progress" not in staying.run(f"return {outcome}")
     assert staying.run(f"return {outcome}") == staying.run("return [...room.members.keys()]")
     firefox.evaluate("frame.remove()")

@@ -242,7 +242,7 @@ async def test_goodbye_to_the_group_fails_messages_to_a_member_without_a_channel
         break_call(a, b)
         await until(lambda: a.members.get(b.member_id) not in (None, channel) and b.members)
         await separate(a, b)
-        waiting, own = start(a.send(1)), start(b.send(2))
+        waiting, own = start(a.send(1, to=b.member_id)), start(b.send(2))
         await asyncio.sleep(0)
         assert not waiting.done()  # the first goodbye has ended with the new channel
         await b.leave()
@@ -337,6 +337,9 @@ async def test_member_that_closes_and_unsubscribes_has_left_without_a_goodbye(cl
     monkeypatch.setattr(room_outbox, "TICK_S", 600)
     async with members(cluster, {}, {}) as (a, b):
         b._has_joined = False  # it publishes no goodbye, like a reloaded page in Firefox
+        sending = []
+        a.on("leave", lambda _: sending.append(asyncio.ensure_future(a.send("at once"))))
         await b.leave()
-        await until(lambda: not a._outbox._recipients)
+        await until(lambda: sending and not a._outbox._recipients)
+        assert await sending[0] == []
         assert await a.send("nobody is left") == []
