@@ -380,8 +380,8 @@ class Call:
         opening.set_result(channel)
         if self.dialled_at is not None:
             connect_s, self.dialled_at = time.monotonic() - self.dialled_at, None
-            is_relayed = peer_connection.is_relayed(self._connection)
-            self._calls.transport.report(success_report(is_relayed, connect_s))
+            if (is_relayed := peer_connection.is_relayed(self._connection)) is not None:
+                self._calls.transport.report(success_report(is_relayed, connect_s))
 
     def _keep(self, raw: Any, unread: MessageQueue) -> Channel:
         channel = Channel(

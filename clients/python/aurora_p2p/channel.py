@@ -10,6 +10,7 @@ import sys
 import weakref
 from typing import Any, Callable, TypeVar, cast
 
+from .aiortc_members import SEND_QUEUES
 from .errors import AuroraArgumentError, AuroraLinkError, log
 from .message_link import MessageLink
 from .transfer_messages import OnProgress, Transfer, check_on_progress
@@ -57,7 +58,7 @@ def channel_options(
 def _backlog_bytes(raw: Any) -> int:
     return int(raw.bufferedAmount) + sum(
         len(chunk.user_data)
-        for queue in ("_outbound_queue", "_sent_queue")
+        for queue in SEND_QUEUES
         for chunk in getattr(raw.transport, queue, ())
         if chunk.stream_id == raw.id
     )

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Creates and closes aiortc's connections, and works around its faults.
 
-The workarounds need aiortc's private members, and are tested with versions 1.4 and 1.11.
+The workarounds need aiortc's private members, which aiortc_members.py lists.
 """
 
 from __future__ import annotations
@@ -16,15 +16,19 @@ import aiortc
 from aiortc import rtcsctptransport as sctp
 from aiortc.utils import uint32_gte
 
+from . import aiortc_members as members
 from .errors import log
+from .ice_gathering import skip_silent_interfaces
 from .ice_servers import TURN_PROBE_S, Server, first_responding
-from .loop import wait_for
+from .loop import spawn, wait_for
 
-GATHERING_MAX_S = 7.0  # aiortc waits 5 s for STUN on a network interface that has no route
+GATHERING_MAX_S = 7.0  # 5 s if no interface gets a reply from STUN, and a margin
 RELEASE_MAX_S = 2.0  # aiortc would wait a minute to release a relay that no longer responds
 RESET_REPEAT_S = 1.0
 STREAMS = 256  # the number of streams that every browser accepts
 RECEIVED_SHUTDOWN = 2  # OpenSSL's flag
+
+_discarding: set[asyncio.Task[None]] = set()  # the event loop keeps only weak references
 
 
 async def create(stun: Server | None, relays: list[Server]) -> tuple[Any, Server | None]:
@@ -45,6 +49,9 @@ async def _gather(stun: Server | None, relay: Server | None) -> Any:
         aiortc.RTCIceServer(one.url, one.username, one.credential) for one in (stun, relay) if one
     ]))
     connection.createDataChannel("").close()  # creates the transports, and sends nothing
+    members.check(connection)
+    if members.works(members.GATHERING):
+        skip_silent_interfaces(connection.sctp.transport.transport._connection)
     gatherer = connection.sctp.transport.transport.iceGatherer
     gathering = asyncio.ensure_future(gatherer.gather())
     try:
@@ -52,12 +59,20 @@ async def _gather(stun: Server | None, relay: Server | None) -> Any:
         if relay and all(one.type != "relay" for one in gatherer.getLocalCandidates()):
             raise ConnectionError("the server granted no allocation")
     except BaseException:
-        # If it is interrupted, aiortc leaves its requests running, and its relay allocated.
-        with contextlib.suppress(Exception):
-            await wait_for(gathering, RELEASE_MAX_S)
-        await close(connection)
+        discarding = spawn(_discard(connection, gathering), _discarding)
+        await asyncio.wait({discarding}, timeout=RELEASE_MAX_S)
         raise
     return connection
+
+
+async def _discard(connection: Any, gathering: asyncio.Future[None]) -> None:
+    """If gathering is cancelled, aioice leaves its socket open and its relay allocated. So this
+    lets it finish, which takes a minute if the relay has stopped responding."""
+    try:
+        with contextlib.suppress(Exception):
+            await gathering
+    finally:
+        await close(connection)
 
 
 async def close(connection: Any) -> None:
@@ -65,7 +80,7 @@ async def close(connection: Any) -> None:
     if ice.state == "checking":
         # Otherwise, aiortc waits for more candidates for ever, and sends checks on closed sockets.
         await ice.addRemoteCandidate(None)
-        for pair in ice._connection._check_list:
+        for pair in ice._connection._check_list if members.works(members.CHECKS) else ():
             pair.state = pair.State.FAILED
             if check := getattr(pair, "task", None) or getattr(pair, "handle", None):
                 check.cancel()
@@ -79,9 +94,12 @@ def is_closed_by_peer(connection: Any) -> bool:
     return ssl is not None and bool(ssl.get_shutdown() & RECEIVED_SHUTDOWN)
 
 
-def is_relayed(connection: Any) -> bool:
+def is_relayed(connection: Any) -> bool | None:
     """True if either end of the selected pair is a relay. A remote relay counts as peer-reflexive
-    if its first packet has overtaken its candidate, so this compares addresses."""
+    if its first packet has overtaken its candidate, so this compares addresses. Returns None if the
+    pair is unknown."""
+    if not members.works(members.PATH):
+        return None
     ice = connection.sctp.transport.transport._connection
     relays = {(one.host, one.port) for one in ice.remote_candidates if one.type == "relay"}
     return any(
@@ -94,6 +112,8 @@ def tolerate_late_consent(connection: Any, received_count: Callable[[], int]) ->
     """aiortc ends a connection if six consent checks in a row get no response within 0.5 s. A
     transfer can fill the path's queues for longer than that. So a check also passes if the peer's
     authenticated packets have arrived meanwhile."""
+    if not members.works(members.CONSENT):
+        return
 
     async def request(send: Any, *arguments: Any, **options: Any) -> Any:
         is_consent_check = options.get("retransmissions") == 0
@@ -129,20 +149,30 @@ class Streams:
         self, transport: Any, on_reset: Callable[[], None], on_abort: Callable[[], None]
     ) -> None:
         self.half_closed: set[int] = set()  # streams that only one side has reset
-        self.chunk_count = 0  # received so far
+        self._chunk_count = 0
         self._transport, self._on_reset, self._on_abort = transport, on_reset, on_abort
         self._deferred: Any = None
         self._was_reliable: dict[int, bool] = {}  # for the streams that we have reset
         self._repeating: asyncio.Future[None] | None = None
-        self._handle_chunk = transport._receive_chunk
-        self._handle_param = transport._receive_reconfig_param
-        self._transmit_param = transport._send_reconfig_param
-        transport._receive_chunk = self._receive_chunk
-        transport._receive_reconfig_param = self._receive_param
-        transport._send_reconfig_param = self._send_param
+        if members.works(members.CHUNKS):
+            self._handle_chunk = transport._receive_chunk
+            transport._receive_chunk = self._receive_chunk
+        if members.works(members.RESETS):
+            self._handle_param = transport._receive_reconfig_param
+            self._transmit_param = transport._send_reconfig_param
+            transport._receive_reconfig_param = self._receive_param
+            transport._send_reconfig_param = self._send_param
+
+    @property
+    def chunk_count(self) -> int:
+        """The number of received chunks. If they cannot be counted, it always grows, because a
+        call that seems silent accepts signalling messages of other connections."""
+        if not members.works(members.CHUNKS):
+            self._chunk_count += 1
+        return self._chunk_count
 
     async def _receive_chunk(self, chunk: Any) -> None:
-        self.chunk_count += 1
+        self._chunk_count += 1
         if isinstance(chunk, (sctp.AbortChunk, sctp.ShutdownChunk)):
             self._on_abort()
         await self._handle_chunk(chunk)
@@ -205,4 +235,5 @@ class Streams:
 
     def advance_past(self, stream_id: int) -> None:
         """Sets where the search for a free stream starts. Each side uses every second stream."""
-        self._transport._data_channel_id = (stream_id + 2) % STREAMS
+        if members.works(members.STREAM_IDS):
+            self._transport._data_channel_id = (stream_id + 2) % STREAMS
