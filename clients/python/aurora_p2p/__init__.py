@@ -29,6 +29,7 @@ from .errors import (
 from .identity import Identity
 from .peer import PeerInfo
 from .receiving import AsyncReceivedMessage, ReceivedMessage
+from .request_handler import Request
 from .room import Room
 from .room_receiver import RoomMessage
 from .transfer_messages import Progress, Transfer
@@ -59,6 +60,7 @@ __all__ = [
     "PeerInfo",
     "Progress",
     "ReceivedMessage",
+    "Request",
     "Response",
     "Room",
     "RoomMessage",

@@ -28,8 +28,10 @@ from .inbox import Inbox
 from .handlers import GeneratorRefused, check_handler, complete_async
 from .life import State
 from .loop import aside, awaited, closed_on_error, like, part_of
+from .loop_watch import LoopWatch
 from .peer import PeerInfo
 from .receiving import AsyncReceivedMessage
+from .request_handler import QUEUE, Request, RequestHandler
 from .room import Room, copy_metadata
 from .room_cipher import check_password, derive_key
 from .rooms import Rooms, group_of
@@ -81,6 +83,8 @@ class AsyncAuroraP2PClient(Hearer):
         self._calls: Calls | None = None
         self._rooms: Rooms | None = None
         self._unread_limit = UnreadLimit(self.sync._max_unread_bytes)
+        self._loop_watch = LoopWatch()
+        self._handler = RequestHandler()
         self._has_warned_of_token = False
         self._is_ending = False
 
@@ -195,7 +199,30 @@ class AsyncAuroraP2PClient(Hearer):
             raise AuroraLinkError(text, "unverified")
         if not self.sync._life.is_made:
             raise AuroraError("connect: call register() first; the other peer needs your ID")
-        return await self._calling().connect(peer_id, timeout, options, verify)
+        channel = await self._calling().connect(peer_id, timeout, options, verify)
+        _listen_for_requests(channel)
+        return channel
+
+    def handle_requests(
+        self, handler: Callable[[Request], Any], *, concurrency: int = 1, queue: int = QUEUE,
+        max_bytes: float = MAX_BYTES,
+    ) -> None:
+        """Accepts calls, and replies to each channel.request() of the other side with what
+        `handler` returns. Starts heartbeats. A further call replaces the handler and its limits.
+
+        handler: gets a Request, and returns a JSON value, a buffer, or Transfer(data, description).
+            A plain function runs in a thread, and a coroutine function in the event loop. If it
+            raises an exception, the caller gets the message, and the traceback is logged here.
+        concurrency: how many requests of all callers are handled at once.
+        queue: how many further requests may wait. Beyond that, callers get the code "busy".
+        max_bytes: the largest request to accept.
+
+        Without a callback for "connection", ordinary messages on incoming channels are dropped.
+        Needs aiortc.
+        """
+        self._calling()  # without aiortc, this fails before anything has changed
+        self._handler.replace(handler, concurrency, queue, max_bytes)
+        self._hears("on_connection")
 
     async def join_room(
         self, name: str, *, metadata: dict[str, Any] | None = None, max_bytes: float = MAX_BYTES,
@@ -225,7 +252,9 @@ class AsyncAuroraP2PClient(Hearer):
         if self._rooms is None:
             from .calls import Calls  # _calling() has checked that aiortc is installed
 
-            self._rooms = Rooms(self, lambda owner: Calls(owner, servers, self._unread_limit))
+            self._rooms = Rooms(
+                self, lambda owner: Calls(owner, servers, self._unread_limit, self._loop_watch)
+            )
         # Unlike a partial, a lambda does not show its arguments in asyncio's debug logs.
         derive = None if password is None else lambda: derive_key(name, password or "")
         return await self._rooms.join(group, metadata, max_bytes, derive, admit)
@@ -241,29 +270,35 @@ class AsyncAuroraP2PClient(Hearer):
                 ) from error
             fetch = functools.partial(self.sync._nodes.ask, "GET", "/v1/ice")
             servers = ice_servers(lambda: self._run(fetch))
-            self._calls = Calls(self._transport(), servers, self._unread_limit)
+            self._calls = Calls(self._transport(), servers, self._unread_limit, self._loop_watch)
         loop = asyncio.get_running_loop()
         self.sync._signalled = functools.partial(_soon, loop, self._calls.receive)
         return self._calls
 
     def _transport(self) -> Transport:
         """The event `on_connection` reports channels that other peers have opened. Without a
-        callback for it, the client refuses them."""
+        callback for it or a handler for requests, the client refuses them."""
         listeners = self._callbacks.listed["on_connection"]
 
         def announce(channel: Channel) -> None:
-            if not listeners:
+            if not listeners and self._handler.function is None:
                 channel.close()
+            elif not listeners:
+                channel._unread.close()  # the program will never see this channel
             self._callbacks.fire("on_connection", channel)
+            _listen_for_requests(channel)
 
         return Transport(
             own_id=lambda: self.peer_id,
             send=self._send_signal,
-            accepts=lambda _, is_awaited: is_awaited or bool(listeners),
+            accepts=lambda _, is_awaited: (
+                is_awaited or bool(listeners) or self._handler.function is not None
+            ),
             announce=announce,
             report=self._report_call,
             identity=self.sync._registration.identity,
             admission=None if self.sync._admit is None else Admission(self.sync._admit),
+            handler=self._handler,
         )
 
     async def _send_signal(self, peer_id: str, signal: Mapping[str, Any]) -> None:
@@ -350,6 +385,7 @@ class AsyncAuroraP2PClient(Hearer):
 
     async def _end(self, leaves: bool) -> None:
         fault: BaseException | None = None
+        self._handler.spare_current_task()
         self.sync._inbox.finish()
         try:
             # Wait for running jobs, since they may still use this client.
@@ -388,6 +424,11 @@ class AsyncAuroraP2PClient(Hearer):
     async def __aexit__(self, *_exception: object) -> None:
         """Calls close()."""
         await self.close()
+
+
+def _listen_for_requests(channel: Channel) -> None:
+    assert channel._requests is not None
+    channel._requests.listen()
 
 
 def _subject_of(event: str, arguments: tuple[Any, ...]) -> Hashable:

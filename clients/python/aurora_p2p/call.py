@@ -18,7 +18,7 @@ from typing import Any, Iterator, Mapping, TYPE_CHECKING
 import aiortc
 import aiortc.sdp
 
-from . import message_link, peer_connection
+from . import message_link, peer_connection, request_link
 from .call_reports import success_report
 from .channel import OVERFLOW_REASON, Channel
 from .errors import AuroraError, AuroraLinkError, log
@@ -44,6 +44,9 @@ BACKLOG_MAX = 256  # unhandled messages of a session; further ones count as lost
 # Reasons in `end` messages that other clients recognize.
 CLOSED, UNKNOWN_SESSION, NEGOTIATION_FAILED = "closed", "unknown session", "negotiation failed: "
 NO_PATH = re.compile(r"(^|: )no network path to ")
+LOST_HINT = (
+    "the connection was lost; the other side may have gone, lost its network, or be blocked"
+)
 
 
 def _attribute(sdp: str, name: str) -> str:
@@ -93,6 +96,7 @@ class Call:
     _streams: peer_connection.Streams = field(init=False)
     _transfers: Transfers = field(init=False)
     _link: message_link.MessageLink = field(init=False)
+    _requests: request_link.RequestLink = field(init=False)
     _round: int = 0
     _peer_has_rounds: bool = False
     _remote_sdp: str = ""
@@ -107,6 +111,9 @@ class Call:
     def __post_init__(self) -> None:
         self._link = message_link.MessageLink(
             self.peer_id, self._create_channel, lambda: self.fail("refused", OVERFLOW_REASON)
+        )
+        self._requests = request_link.RequestLink(
+            self.peer_id, self._link, self._calls.transport.handler, lambda: bool(self.is_verified)
         )
 
     # --- Offers and answers ---
@@ -193,7 +200,7 @@ class Call:
         await self._connection.setLocalDescription(description)
         local = {"type": description.type, "sdp": self._connection.localDescription.sdp}
         if number == 1:
-            more["features"] = [message_link.FEATURE]
+            more["features"] = [message_link.FEATURE, request_link.FEATURE]
             self._first_offer_sdp = self._remote_sdp if self.is_incoming else local["sdp"]
         signal = {"session": self.session, "description": local, "round": number, **more}
         identity = self._calls.transport.identity
@@ -204,6 +211,9 @@ class Call:
         if not self.is_answered:
             is_list = isinstance(features, list)
             self._link.is_supported = is_list and message_link.FEATURE in features
+            self._requests.is_supported = (
+                self._link.is_supported and request_link.FEATURE in features
+            )
 
     async def _receive_description(self, description: Signal, number: int | None) -> None:
         kind, sdp = description.get("type"), str(description.get("sdp"))
@@ -389,11 +399,13 @@ class Call:
             lambda failed, reason: spawn(self._abort(failed, reason), self.tasks),
         )
         channel.close_reason, channel._link = self.error, self._link
+        channel._requests = self._requests
         channel.is_verified = bool(self.is_verified)
         self._channels.add(channel)
         self._idle_since = None
         if not self.has_opened and not self.is_ended:
             self.has_opened = True
+            self._calls.loop_watch.add_call()
             self._calls.replace_older(self)
         self._calls.changed()
         return channel
@@ -454,7 +466,7 @@ class Call:
     def no_path(self) -> str:
         servers = self._calls.servers
         if self.has_opened:
-            hint = "the path has failed"
+            hint = LOST_HINT
         elif servers.relays():
             hint = "the TURN relay also failed"
         else:
@@ -473,6 +485,8 @@ class Call:
             code = "negotiation-failed"
         else:
             code = "no-path" if NO_PATH.search(reason) else "refused"
+        if code == "no-path" and self.has_opened:
+            reason = self.no_path()  # older clients advise a TURN server, which would not help
         self.end(self._error(code, reason))
 
     def fail(self, code: str, reason: str) -> None:
@@ -490,6 +504,9 @@ class Call:
         for task in self.tasks:
             task.cancel()
         self._link.close()
+        self._requests.close()
+        if self.has_opened:
+            self._calls.loop_watch.remove_call()
         self._calls.remove(self)
         spawn(self._release(reason), self._calls.endings)
 
@@ -514,6 +531,7 @@ class Call:
 
     async def close(self) -> None:
         """Delivers the sent data and closes each channel, so that the other peer sees no error."""
+        self._requests.stop_handling()
         await asyncio.gather(*(
             asyncio.wait({channel._aborting}) if channel._aborting
             else channel.arrived(STALLED_MAX_S)

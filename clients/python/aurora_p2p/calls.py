@@ -22,6 +22,7 @@ from .channel import Channel
 from .errors import AuroraError, AuroraLinkError, log
 from .ice_servers import IceServers
 from .loop import Changing, spawn, wait_for
+from .loop_watch import LoopWatch
 from .signatures import Signal, is_signed, normalize, round_of, sign
 from .transport import Transport
 from .unread import UnreadLimit
@@ -70,10 +71,12 @@ class Calls(Changing):
     """Runs in the program's event loop."""
 
     def __init__(
-        self, transport: Transport, servers: IceServers, unread_limit: UnreadLimit
+        self, transport: Transport, servers: IceServers, unread_limit: UnreadLimit,
+        loop_watch: LoopWatch | None = None,
     ) -> None:
         super().__init__()
         self.transport, self.servers, self.unread_limit = transport, servers, unread_limit
+        self.loop_watch = loop_watch or LoopWatch()
         self.endings: set[asyncio.Task[None]] = set()  # tasks that close() waits for
         self._tasks: set[asyncio.Task[Any]] = set()  # tasks that close() cancels
         self._calls: dict[str, list[Call]] = {}  # by peer, oldest first
@@ -439,5 +442,6 @@ class Calls(Changing):
             self.transport.admission.close()
         while self.endings:
             await asyncio.wait(set(self.endings))
+        self.transport.handler.threads.release()
         for task in self._tasks:
             task.cancel()

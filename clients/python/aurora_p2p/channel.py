@@ -8,11 +8,14 @@ import contextlib
 import math
 import sys
 import weakref
-from typing import Any, Callable, TypeVar, cast
+from typing import Any, Callable, Coroutine, TypeVar, cast
 
 from .aiortc_members import SEND_QUEUES
+from .arguments import seconds
 from .errors import AuroraArgumentError, AuroraLinkError, log
 from .message_link import MessageLink
+from .payload import Payload, encode_payload
+from .request_link import RequestLink
 from .transfer_messages import OnProgress, Transfer, check_on_progress
 from .transfer_receiver import MAX_BYTES, check_max_bytes
 from .transfer_sender import bytes_of, copy_description
@@ -23,6 +26,7 @@ Method = TypeVar("Method", bound=Callable[..., Any])
 
 MESSAGE_MAX_BYTES = 64 * 1024  # the largest message that all browsers accept
 AHEAD_MAX_BYTES = 1024 * 1024  # send() blocks while the send buffer holds more than this
+REQUEST_TIMEOUT_S = 120.0
 LOOK_S = 0.01  # how often to check the send buffer
 LIMIT_MAX = 65535  # of retransmissions and of a message's lifetime, as in browsers
 # The other peer gets these texts.
@@ -109,6 +113,7 @@ class Channel:
         self.is_verified = False
         self.close_reason: AuroraLinkError | None = None
         self._link: MessageLink | None = None  # set by the call
+        self._requests: RequestLink | None = None  # likewise
         self._told_closed = closed
         self._unread = unread or MessageQueue(raw, UnreadLimit(math.inf))
         self._send_reason = send_reason
@@ -192,6 +197,41 @@ class Channel:
         self._add_reader()
         return await self._receiver.receive(max_bytes, on_progress)
 
+    def request(
+        self, data: Any, *, description: Any = None, timeout: float = REQUEST_TIMEOUT_S,
+        max_bytes: float = MAX_BYTES, on_progress: OnProgress = None,
+    ) -> Coroutine[Any, Any, Transfer]:
+        """Sends a request to the other side's handle_requests(), and returns the reply's `data` and
+        `description`. Await the result, or run it as a task; cancel that to cancel the request.
+
+        data: any JSON value, or any buffer, such as bytes or a numpy array. Do not change a buffer
+            of over 32 KiB until this returns.
+        description: any JSON value of up to 16 KiB, such as a tensor's shape.
+        timeout: how many seconds to wait without progress of the request's or the reply's data.
+        max_bytes: the largest reply to accept.
+        on_progress: a function that is called with the Progress of a request of over 32 KiB.
+
+        Raises AuroraLinkError, whose `code` is "failed", "no-handler", "busy", "too-large",
+        "unsupported", "timeout", or that of `close_reason` or else "unavailable" if the channel
+        closes.
+        """
+        # A coroutine function would copy the data only when its task starts.
+        if timeout != math.inf:
+            seconds("timeout", timeout)
+        check_max_bytes(max_bytes)
+        check_on_progress(on_progress)
+        return self._request(encode_payload(data, description), timeout, max_bytes, on_progress)
+
+    async def _request(
+        self, payload: Payload, timeout: float, max_bytes: float, on_progress: OnProgress
+    ) -> Transfer:
+        if not self.is_open or self._requests is None or self._requests.is_closed:
+            raise self._transfer_error()
+        if not self._requests.is_supported:
+            text = f"{self.peer_id}: the peer needs Aurora 1.11.0 or later for requests"
+            raise AuroraLinkError(text, "unsupported")
+        return await self._requests.sender.send(self, payload, timeout, max_bytes, on_progress)
+
     def _transfer_error(self) -> AuroraLinkError:
         error = self._closed_error()
         error.code, error.__cause__ = error.code or "unavailable", self.close_reason
@@ -273,4 +313,6 @@ class Channel:
     def end(self) -> None:
         """Called by aiortc when the channel is closed."""
         self._unread.close()
+        if self._requests is not None:
+            self._requests.sender.fail(self)
         self._told_closed(self)

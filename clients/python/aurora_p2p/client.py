@@ -385,6 +385,10 @@ class AuroraP2PClient(Asker, Messenger, Linker):
         seconds = None if timeout is None else arguments.seconds("timeout", timeout)
         await within(seconds, waiting, lambda: f"{self.state}, not {state}: {self._life.why}")
 
+    def handle_requests(self, handler: Any, **limits: Any) -> None:
+        """Raises AuroraError, because only AsyncAuroraP2PClient has WebRTC."""
+        raise AuroraError("handle_requests: WebRTC needs the asyncio client, AsyncAuroraP2PClient")
+
     # --- Events: callbacks and iterators ---
 
     def _hears(self, event: str) -> None:

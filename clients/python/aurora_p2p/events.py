@@ -159,6 +159,8 @@ class Callbacks:
         name = event if event.startswith("on_") else f"on_{event}"
         if name not in self.listed:
             known = ", ".join(self.listed)
+            if name == "on_connection":
+                known += "; WebRTC needs the asyncio client, AsyncAuroraP2PClient"
             raise AuroraArgumentError(f"event: {event!r} is unknown; expected one of {known}")
         return name
 

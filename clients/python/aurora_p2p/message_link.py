@@ -48,6 +48,11 @@ def parse_frame(frame: str | bytes) -> tuple[Header, bytes] | None:
     return (header, data) if isinstance(header, dict) else None
 
 
+def type_of(header: Header) -> Any:
+    """Returns None if the header has no valid number."""
+    return header.get("type") if type(header.get("id")) is int and header["id"] >= 1 else None
+
+
 class MessageLink:
     """Opens each channel on first use. Once the call has ended, it drops everything."""
 
@@ -63,6 +68,7 @@ class MessageLink:
         self._early_bytes = 0
         self._on_message: OnMessage | None = None
         self._on_offer: OnOffer | None = None
+        self._on_progress: Callable[[Header], None] = lambda _: None
         self._sender = Sender(
             peer_id, lambda: create_channel("large", protocol=PROTOCOL), self._closed_error
         )
@@ -77,6 +83,16 @@ class MessageLink:
     def has_frames(self) -> bool:
         """True if either side has begun to send frames."""
         return self._small is not None
+
+    @property
+    def has_unsent_data(self) -> bool:
+        """True if the current transfer has data that the other peer cannot have received yet."""
+        return self._sender.has_unsent_data
+
+    @property
+    def reading(self) -> asyncio.Task[None] | None:
+        """The task that reads the latest offer's data. Cancelling it cancels that transfer."""
+        return self._reading
 
     def _closed_error(self) -> AuroraLinkError:
         return AuroraLinkError(f"{self._peer_id}: the call has ended", "unavailable")
@@ -127,12 +143,15 @@ class MessageLink:
         elif raw.label == "large":
             self._receiver.attach(raw)
 
-    def listen(self, on_message: OnMessage, on_offer: OnOffer) -> None:
+    def listen(
+        self, on_message: OnMessage, on_offer: OnOffer,
+        on_progress: Callable[[Header], None] = lambda _: None,
+    ) -> None:
         """Passes what has arrived, and what will, to on_message(), with the description in the
         header. Large data takes no memory until on_offer(), which gets its header and size, returns
         true. Only the first call has an effect."""
         if self._on_message is None:
-            self._on_message, self._on_offer = on_message, on_offer
+            self._on_message, self._on_offer, self._on_progress = on_message, on_offer, on_progress
             early, self._early = self._early, []
             for frame in early:
                 self._receive_frame(frame)
@@ -159,9 +178,12 @@ class MessageLink:
 
     async def _read(self, header: Header, size: int) -> None:
         assert self._on_message is not None and self._on_offer is not None
-        if await self._on_offer(header, size):
+        # The sender may have cancelled the offer already, and receive() would wait for another.
+        if await self._on_offer(header, size) and self._receiver.offer is not None:
             with contextlib.suppress(AuroraLinkError):  # the sender has cancelled, or is gone
-                transfer = await self._receiver.receive(math.inf, None)
+                transfer = await self._receiver.receive(
+                    math.inf, lambda _: self._on_progress(header)
+                )
                 self._on_message(header, transfer.data, True)
 
     def close(self) -> None:

@@ -24,8 +24,9 @@ from .errors import log
 from .handlers import check_handler, complete_async
 from .identity import json_text
 from .loop import Changing, now_s, spawn, wait_for
-from .message_link import Header
+from .message_link import Header, type_of
 from .payload import encode_payload
+from .request_handler import QUEUE, Request
 from .room_cipher import RoomCipher
 from .room_outbox import Outbox, recipients_of
 from .room_pacing import Pacing
@@ -243,8 +244,15 @@ class Room:
         member_ids = recipients_of(to)
         return self._outbox.send(encode_payload(data, description), member_ids, on_progress)
 
+    def handle_requests(
+        self, handler: Callable[[Request], Any], *, concurrency: int = 1, queue: int = QUEUE,
+        max_bytes: float = MAX_BYTES,
+    ) -> None:
+        """Like AsyncAuroraP2PClient.handle_requests(), for the requests of this room's members."""
+        self._calls.transport.handler.replace(handler, concurrency, queue, max_bytes)
+
     def _receive_frame(self, sender: Member, header: Header, data: bytes, is_large: bool) -> None:
-        kind = _type_of(header)
+        kind = type_of(header)
         if kind == "message":
             self._receiver.receive(sender, header, data, is_large)
         elif kind in ("done", "too-large"):
@@ -254,7 +262,7 @@ class Room:
             self._outbox.receive_goodbye(sender.id)
 
     async def _accepts_offer(self, sender: Member, header: Header, size: int) -> bool:
-        is_message = _type_of(header) == "message"
+        is_message = type_of(header) == "message"
         return is_message and await self._receiver.accepts_offer(sender, header, size)
 
     def _member_of(self, member: str) -> Member:
@@ -457,11 +465,11 @@ class Room:
         channel.raw.on("close", lambda: self._remove(contact, channel))
         contact.changing.changed()
         sender, link = self._member_of(channel.peer_id), channel._link
-        assert link is not None
+        assert link is not None and channel._requests is not None
         channel.metadata, sender.link, sender.has_refused_us = sender.metadata, link, False
         self._outbox.joined(sender.id, link)
         self._emit("join", channel)
-        link.listen(
+        channel._requests.listen(
             functools.partial(self._receive_frame, sender),
             functools.partial(self._accepts_offer, sender),
         )
@@ -556,11 +564,6 @@ class Room:
 
 def _is_excluded(member: Member) -> bool:
     return member.has_refused_us or is_refusal(member.decision)
-
-
-def _type_of(header: Header) -> Any:
-    """Returns None if the header has no valid number."""
-    return header.get("type") if type(header.get("id")) is int and header["id"] >= 1 else None
 
 
 def _code_of(error: AuroraError | None) -> str | None:

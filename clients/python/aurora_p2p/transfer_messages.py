@@ -16,9 +16,10 @@ from .errors import AuroraArgumentError, AuroraLinkError, log
 
 
 class Transfer(NamedTuple):
-    """The result of Channel.receive_bytes()."""
+    """The result of Channel.receive_bytes() and Channel.request(), and a request handler's reply
+    with a description. In a transfer, `data` is bytes. In a reply, it may also be a JSON value."""
 
-    data: bytes
+    data: Any
     description: Any
 
 

@@ -82,6 +82,10 @@ class Sender(Changing):
         self._is_closed = False
         self.reason_channel: Any = None  # the transfer channel, once send_reason() has used it
 
+    @property
+    def has_unsent_data(self) -> bool:
+        return self._current is not None and not self._current.is_sent
+
     async def send(
         self, view: memoryview, description: Any, on_progress: OnProgress, **more: Any
     ) -> None:

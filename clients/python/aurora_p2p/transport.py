@@ -3,13 +3,14 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Awaitable, Callable, Mapping
 
 from .admission import Admission
 from .channel import Channel
 from .errors import AuroraLinkError
 from .identity import Identity
+from .request_handler import RequestHandler
 
 
 @dataclass(frozen=True)
@@ -29,3 +30,4 @@ class Transport:
     identity: Identity | None = None  # signs the signalling messages
     is_sealed: bool = False  # only those who know a room's password can send messages
     admission: Admission | None = None  # decides on the calls that `accepts` has let through
+    handler: RequestHandler = field(default_factory=RequestHandler)

@@ -119,7 +119,8 @@ async def test_signalling_carries_metadata_features_and_the_goodbye(cluster):
         await hand.publish(f"{GROUP}-{room.member_id}", {"member": SMALLEST, **offer("s", round=1)})
         while "rtc" not in (answer := await inbox.get()):
             pass
-        assert answer["metadata"] == {"n": 1} and answer["rtc"]["features"] == ["messages"]
+        assert answer["metadata"] == {"n": 1}
+        assert answer["rtc"]["features"] == ["messages", "requests"]
         assert room._known[SMALLEST].metadata == {"n": 2}
         await room.leave()
         assert await everyone.get() == {"member": room.member_id, "goodbye": True}
