@@ -54,7 +54,7 @@ export type AuroraErrorCode =
   | 'refused'
   /** No node is reachable over WebSocket, which messages between peers require. */
   | 'no-websocket'
-  /** This environment has no RTCPeerConnection. */
+  /** There is no global RTCPeerConnection, and the option of that name was not given. */
   | 'no-webrtc'
   /** There is no network path to the other peer. If there never was one, add a TURN server. */
   | 'no-path'
@@ -377,6 +377,9 @@ export interface ClientOptions {
   /** Whether to tell the node if each outgoing call was direct, relayed or failed, and how long it
    * took to connect. Reports contain no IDs or addresses. Default true. */
   reportCalls?: boolean;
+  /** The class for calls and rooms where there is no global one, as in Node.js. Take it from a
+   * package such as `@roamhq/wrtc`. */
+  RTCPeerConnection?: new (configuration: any) => object;
   /** Decides on each incoming call. A refused caller's connect() fails with `refused`. */
   admit?: Admit;
   /**

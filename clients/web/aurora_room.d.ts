@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* aurora_room.d.ts - types and documentation of the module for rooms */
-import type { Room, RoomOptions } from './aurora.js';
+import type { ClientOptions, Room, RoomOptions } from './aurora.js';
 
 export { AuroraError } from './aurora.js';
 export type { MemberChannel, PeerChannel, Room, RoomEvents, RoomOptions, RoomSendOptions }
@@ -9,6 +9,8 @@ export type { MemberChannel, PeerChannel, Room, RoomEvents, RoomOptions, RoomSen
 export interface JoinRoomOptions extends RoomOptions {
   /** An access token. Visitors of a public site usually need none. */
   apiKey?: string;
+  /** The class for connections where there is no global one, as in Node.js. */
+  RTCPeerConnection?: ClientOptions['RTCPeerConnection'];
 }
 
 /**

@@ -2,11 +2,13 @@
 /* aurora_room.js - the entry point for programs that need only rooms */
 import { reportCall } from './call_reports.js';
 import { KEEPALIVE_MAX_MS } from './crowd.js';
-import { AuroraError } from './error.js';
+import { AuroraError, noWebRtcError } from './error.js';
+import { connectionClassOf } from './host.js';
 import { DEADLINE_MS, Nodes } from './nodes.js';
 import { whenPageIsCached } from './page.js';
 import { TIMEOUT_MS, request } from './request.js';
 import { Rooms, parseRoomOptions } from './rooms.js';
+import { adaptConnection } from './rtc_adapter.js';
 import { Subscriptions } from './subscriptions.js';
 import { stopIdleWorker, systemTimers, whenOnline } from './timers.js';
 
@@ -16,9 +18,9 @@ export { AuroraError };
  * @param {string | string[]} site @param {string} name
  * @param {import('./aurora_room.js').JoinRoomOptions} [given] */
 export async function joinRoom(site, name, given) {
-  const options = parseRoomOptions(name, given, ['apiKey']);
-  if (!globalThis.RTCPeerConnection)
-    throw new AuroraError('no-webrtc', 'RTCPeerConnection is not available');
+  const options = parseRoomOptions(name, given, ['apiKey', 'RTCPeerConnection']);
+  const Connection = connectionClassOf(given ?? {});
+  if (!Connection && !globalThis.RTCPeerConnection) throw noWebRtcError();
   const closing = new AbortController();
   const nodes = new Nodes(site, /** @type {any} */ ({
     timeoutMs: TIMEOUT_MS, deadlineMs: DEADLINE_MS, apiKey: given?.apiKey, signal: closing.signal,
@@ -27,7 +29,8 @@ export async function joinRoom(site, name, given) {
   const subscriptions = new Subscriptions(nodes);
   const rooms = new Rooms(subscriptions, {
     timers: systemTimers,
-    createConnection: (configuration) => new RTCPeerConnection(configuration),
+    createConnection: (configuration) => (Connection
+      ? adaptConnection(new Connection(configuration)) : new RTCPeerConnection(configuration)),
     fetchServers: () => subscriptions.request('ice', {}),
     onResult: (result) => reportCall(nodes.ofGroups, result),
   });

@@ -3,16 +3,18 @@
  * peers */
 import { reportCall } from './call_reports.js';
 import { Calls, admitOf, parseConnectOptions, unverifiedError } from './calls.js';
-import { AuroraError, faultOf, invalid, isNodeFault } from './error.js';
+import { AuroraError, faultOf, invalid, isNodeFault, noWebRtcError } from './error.js';
 import { refuseGenerator } from './events.js';
 import { postAtExit } from './exit.js';
 import { Handled } from './handled.js';
+import { connectionClassOf } from './host.js';
 import { Inbox } from './inbox.js';
 import { whenPageIsCached } from './page.js';
 import { inOrder, withProtection } from './protection.js';
 import { checkNames } from './query.js';
 import { Receiver } from './receiving.js';
 import { Rooms, parseRoomOptions } from './rooms.js';
+import { adaptConnection } from './rtc_adapter.js';
 import { publicKeyOf, signSignal, verifySignal } from './signatures.js';
 import { clearTimer, msOf, onAbort, setTimer, systemTimers, whenOnline, within }
   from './timers.js';
@@ -26,15 +28,18 @@ const KEY_MAX_BYTES = 128;
  * awaited in Node.js 18, and later messages could then overtake this one. */
 const randomKey = () => [0, 1, 2].map(() => Math.random().toString(36).slice(2)).join('');
 
-const hasWebRtc = () => typeof RTCPeerConnection !== 'undefined';
-
 /** See aurora.d.ts for the options, events and methods. */
 export class DiscoveryClient extends Working {
   #reportsCalls = true;
+  /** The option `RTCPeerConnection`. */
+  #Connection;
+  #hasWebRtc = () => Boolean(this.#Connection ?? globalThis.RTCPeerConnection);
   /** @type {import('./calls.js').Platform} */
   #platform = {
     timers: systemTimers,
-    createConnection: (configuration) => new RTCPeerConnection(configuration),
+    createConnection: (configuration) => (this.#Connection
+      ? adaptConnection(new this.#Connection(configuration))
+      : new RTCPeerConnection(configuration)),
     fetchServers: () => this.#fetchIceServers(),
     onResult: (result) =>
       this.#reportsCalls && reportCall(this.socket ?? this.nodes.ofGroups, result),
@@ -58,8 +63,10 @@ export class DiscoveryClient extends Working {
   constructor(given) {
     const isAddress = typeof given === 'string' || Array.isArray(given) || given instanceof URL;
     const options = isAddress ? { endpoints: given } : given ?? {};
-    admitOf(options); /* throws before the client has any listeners */
+    admitOf(options); /* these two throw before the client has any listeners */
+    const Connection = connectionClassOf(options);
     super(options);
+    this.#Connection = Connection;
     this.#reportsCalls = options.reportCalls ?? true;
     this.#calls = this.#createCalls(options);
     const handled = new Handled();
@@ -107,7 +114,7 @@ export class DiscoveryClient extends Working {
         ownId: () => this.peerId,
         fetchServers: this.#platform.fetchServers,
       },
-      hasWebRtc,
+      hasWebRtc: this.#hasWebRtc,
       accepts: () => this.hears('connection') || Boolean(this.#calls.requestQueue.handler),
       admit: options.admit,
       verify: (peerId, signal, signature, offerSdp) => (publicKeyOf(peerId)
@@ -259,7 +266,7 @@ export class DiscoveryClient extends Working {
   }
 
   async connect(peerId, given = {}) {
-    if (!hasWebRtc()) throw new AuroraError('no-webrtc', 'RTCPeerConnection is not available');
+    if (!this.#hasWebRtc()) throw noWebRtcError();
     const options = parseConnectOptions(given);
     if (options.verify && !publicKeyOf(peerId))
       throw unverifiedError(peerId, 'its ID is not a public key, such as ed25519:...');
@@ -276,7 +283,7 @@ export class DiscoveryClient extends Working {
   }
 
   async joinRoom(name, options) {
-    if (!hasWebRtc()) throw new AuroraError('no-webrtc', 'RTCPeerConnection is not available');
+    if (!this.#hasWebRtc()) throw noWebRtcError();
     return this.#rooms.join(name, parseRoomOptions(name, options));
   }
 }

@@ -71,3 +71,6 @@ export function faultOf(endpoint, code, what, more) {
 /** @param {string} peerId */
 export const droppedError = (peerId) =>
   new AuroraError('unavailable', `${peerId} has dropped the connection`);
+
+export const noWebRtcError = () => new AuroraError('no-webrtc', 'RTCPeerConnection is not ' +
+  'available; in Node.js, pass the option RTCPeerConnection from a package such as @roamhq/wrtc');

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* host.js - functions for Node.js: built-in modules, WebCrypto, the user's stored secret */
+/* host.js - functions for Node.js: built-in modules, WebCrypto, WebRTC, the user's stored secret */
+import { invalid } from './error.js';
 import { isPage } from './timers.js';
 
 export const isNode = !isPage && typeof process !== 'undefined' && Boolean(process.versions?.node);
@@ -12,6 +13,12 @@ export const builtin = (name) =>
 /** Returns WebCrypto, which is not a global in Node.js 18. @returns {Promise<Crypto>} */
 export async function webCrypto() {
   return globalThis.crypto ?? (isNode ? (await builtin('crypto')).webcrypto : {});
+}
+
+/** Returns the option `RTCPeerConnection`. @param {any} options */
+export function connectionClassOf({ RTCPeerConnection: given }) {
+  if (given === undefined || typeof given === 'function') return given;
+  throw invalid('RTCPeerConnection', 'must be a class');
 }
 
 /* Creates the secret atomically: writes a temporary file, and links it to its final name. This

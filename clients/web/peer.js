@@ -22,7 +22,7 @@ const OPTIONS = ['endpoints', 'endpoint', 'peerId', 'archetypes', 'address', 'po
                  'check', 'identity', 'heartbeatMs', 'ttlSeconds', 'timeoutMs', 'deadlineMs',
                  'answerMaxBytes', 'apiKey', 'apiKeyFile', 'protect', 'leaseToken', 'tokenStorage',
                  'leaveWithPage', 'wait', 'weight', 'permanent', 'reportCalls', 'maxKeepaliveMs',
-                 'admit'];
+                 'admit', 'RTCPeerConnection'];
 
 /** The part of a client that manages its peer's description. */
 export class Peer extends Finder {

@@ -37,6 +37,7 @@ else
     echo 'export const NodeWebSocket = null;' >"$sources/websocket.js"
     echo 'export const TokenFile = null;' >"$sources/access_token.js"
     echo 'export const dispatcherFor = null;' >"$sources/addresses.js"
+    echo 'export const adaptConnection = (native) => native;' >"$sources/rtc_adapter.js"
     set -- --define:process=undefined
 fi
 "$esbuild" "$sources/bundle.js" --bundle --format=esm --minify --log-level=warning "$@" \
