@@ -439,6 +439,7 @@ Benchmark:
   bench-quick     compare Aurora with Consul (about two minutes)
   bench-networks  measure calls between browsers on six kinds of networks (as root)
   bench-transfers measure large transfers over WebRTC, next to PeerJS
+  bench-requests  measure requests over WebRTC, next to a bare channel (as root)
   bench-trystero  count how often Trystero connects five pages, next to its tracker (as root)
   bench-visitors  measure a public site with up to 100,000 visitors during faults (as root)
   bench-public    measure open pages at a public site, next to PeerServer (as root)
