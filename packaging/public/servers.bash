@@ -65,12 +65,17 @@ servers_remove() {
 
 # --- coturn ---
 
-firewall_write() { file_generate "$CONFIG/relay.nft" root relay.nft; }
+firewall_write() { file_generate "$CONFIG/relay.nft" root relay.nft relay-sharing.nft; }
 
 # A stopped relay loads the rules when it starts.
 firewall_apply() { ! systemctl -q is-active aurora-turn || unit_control reload aurora-turn; }
 
-relay_write() { file_generate "$CONFIG/turnserver.conf" aurora-turn turnserver.conf; }
+# relay-sharing.nft protects calls from files, so an allocation needs no limit of its own.
+relay_write() {
+    local text
+    text=$(render turnserver.conf | grep -v '^max-bps=') || return
+    file_write "$CONFIG/turnserver.conf" aurora-turn "$GENERATED$text"
+}
 
 relay_control_if_changed() { # VERB
     once_for turn "$(stat -c %y "$CONFIG/turnserver.conf" "$UNITS/aurora-turn.service")" \

@@ -63,9 +63,13 @@ class Server(Machine):
 
     def start_coturn(self) -> None:
         self.run("nft", "-f", self.files.firewall)
-        self.coturn = self.spawn("turnserver", "-c", self.files.coturn, "--pidfile=",
-                                 "--log-file=stdout", "--db=:memory:",
-                                 f"--proc-user={site_config.TURN_USER}")  # fmt: skip
+        # With --proc-user, the UDP listeners would belong to root, and escape the firewall's limit.
+        # The capability lets coturn read its configuration in the test's folder.
+        user = site_config.TURN_USER
+        self.coturn = self.spawn("setpriv", f"--reuid={user}", f"--regid={user}", "--clear-groups",
+                                 "--inh-caps=+dac_read_search", "--ambient-caps=+dac_read_search",
+                                 "turnserver", "-c", self.files.coturn, "--pidfile=",
+                                 "--log-file=stdout", "--db=:memory:")  # fmt: skip
         self.wait_listening(TURN_PORT)
 
     def start_haproxy(self, certificate_days: float = 30) -> None:

@@ -8,13 +8,20 @@ from pathlib import Path
 from typing import NamedTuple
 
 import manual
-from harness import secret_file
-from site_templates import haproxy, render, replaced
+from harness import run, secret_file
+from site_templates import TEMPLATES, haproxy, render, replaced
 
 PAGE = "public-site-page"
 TURN_USER = "turnserver"
 TURN_SECRET = "5a" * 32
-RELAY_BYTES_PER_S = 2_500_000  # the default of --relay-limit
+RELAY_LIMIT_MBIT = 20  # the default of --relay-limit
+# Runs the code of `aurora public` that writes the relay's files, with stand-ins for the host.
+WRITE_RELAY_FILES = """HERE=$0 CONFIG=$1 STATE=$1 relay_limit=$2 public_ip=$3 private=$4 hosts=$5
+name=discovery.example.net; source "$HERE/files.bash"; source "$HERE/servers.bash"
+node_member_addresses() { echo "$hosts"; }
+ip() { echo "[{\\"prefsrc\\": \\"$private\\"}]"; }
+chgrp() { :; }
+firewall_write; relay_write"""
 
 
 class Files(NamedTuple):
@@ -32,15 +39,22 @@ def write_files(folder: Path, number: int, host_count: int) -> Files:
     values = {
         "NAME": "discovery.example.net", "HOST": f"host{number}.example.net", "ORIGIN": "*",
         "PRIVATE_IP": f"10.0.0.{number}", "PUBLIC_IP": f"203.0.113.{number}", "STATE": folder,
-        "HOST_IPS": ", ".join(f"203.0.113.{index + 1}" for index in range(host_count)),
-        "TURN_USER": TURN_USER, "TURN_SECRET": TURN_SECRET, "RELAY_BYTES_PER_S": RELAY_BYTES_PER_S,
     }  # fmt: skip
     files.node.write_text(replaced(r"(?m)^(bind|advertise) .*", "", render("node.conf", **values)))
-    for file in (files.coturn, files.firewall):
-        file.write_text(render(file.name, **values))
+    write_relay_files(folder, number, host_count)
     files.haproxy.write_text(haproxy(folder))
-    secret_file(folder / "turn-secret", TURN_SECRET)
     return files
+
+
+def write_relay_files(folder: Path, number: int = 1, host_count: int = 1,
+                      limit_mbit: int = RELAY_LIMIT_MBIT) -> None:  # fmt: skip
+    """Writes relay.nft, turnserver.conf and turn-secret."""
+    secret_file(folder / "turn-secret", TURN_SECRET)
+    hosts = ", ".join(f"203.0.113.{index + 1}" for index in range(host_count))
+    run("bash", "-euc", WRITE_RELAY_FILES, TEMPLATES, folder, limit_mbit, f"203.0.113.{number}",
+        f"10.0.0.{number}", hosts)  # fmt: skip
+    rules = folder / "relay.nft"
+    rules.write_text(replaced('"aurora-turn"', f'"{TURN_USER}"', rules.read_text()))
 
 
 def open_ports() -> list[tuple[str, str]]:
