@@ -16,6 +16,18 @@ test('a program without WebRTC gets an error', () =>
   assert.rejects(joinRoom(endpoints, 'name'), (error) =>
     error instanceof AuroraError && error.code === 'no-webrtc'));
 
+test('the errors name the option RTCPeerConnection', async () => {
+  const client = await create();
+  for (const start of [() => joinRoom(endpoints, 'name'), () => client.connect('other')])
+    await assert.rejects(start, { code: 'no-webrtc', message: /option RTCPeerConnection/ });
+  await client.close();
+  const error = { code: 'invalid', field: 'RTCPeerConnection' };
+  for (const RTCPeerConnection of [{}, null, 'werift']) {
+    await assert.rejects(joinRoom(endpoints, 'name', { RTCPeerConnection }), error);
+    await assert.rejects(async () => create({ RTCPeerConnection }), error);
+  }
+});
+
 test('both ways to join refuse bad options', async () => {
   globalThis.RTCPeerConnection = class {};
   const client = await create();

@@ -16,19 +16,19 @@ class Coturn:
     """A running TURN server. Relaying to loopback, which coturn forbids by default, is allowed
     because the tests' clients are there."""
 
-    def __init__(self, folder, secret):
+    def __init__(self, folder, secret, address="127.0.0.1"):
         missing = [name for name in PROGRAMS if not shutil.which(name)]
         if missing:
             pytest.skip(f"coturn is not installed (.ci/packages test): no {', '.join(missing)}")
         self.log_path = folder / "coturn.log"
-        self.port = free_port()
+        self.address, self.port = address, free_port()
         config = folder / "turnserver.conf"
         config.write_text(
             f"""use-auth-secret
 static-auth-secret={secret}
 realm=example.net
-listening-ip=127.0.0.1
-relay-ip=127.0.0.1
+listening-ip={address}
+relay-ip={address}
 listening-port={self.port}
 allow-loopback-peers
 no-cli
@@ -49,7 +49,7 @@ log-file=stdout
     def is_listening(self):
         assert self.process.poll() is None, self.log()
         try:
-            socket.create_connection(("127.0.0.1", self.port), 1).close()
+            socket.create_connection((self.address, self.port), 1).close()
         except ConnectionRefusedError:
             return False
         return True

@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+/* main.mjs - plays one of roles.mjs in Node.js, and never calls process.exit()
+ *
+ * Usage: node main.mjs LIBRARY_FOLDER PACKAGE ROLE SITE NAME */
+import * as roles from './roles.mjs';
+
+const [folder, packageName, role, site, name] = process.argv.slice(2);
+const library = { ...await import(`${folder}/aurora.js`),
+                  ...await import(`${folder}/aurora_room.js`) };
+const webRtc = await import(packageName);
+const options = { RTCPeerConnection: (webRtc.default ?? webRtc).RTCPeerConnection };
+const ready = () => console.log('ready');
+console.log(JSON.stringify(await roles[role](library, { site, name, options, ready })));
