@@ -437,6 +437,7 @@ Benchmark:
   bench           run all benchmarks; run one with bench-reads, bench-writes, bench-size,
                   bench-joining, bench-spreading, bench-detection, bench-cost, and so on
   bench-quick     compare Aurora with Consul (about two minutes)
+  bench-connect   measure the time to connect two browsers, next to PeerJS (as root)
   bench-networks  measure calls between browsers on six kinds of networks (as root)
   bench-transfers measure large transfers over WebRTC, next to PeerJS
   bench-requests  measure requests over WebRTC, next to a bare channel (as root)

@@ -36,8 +36,8 @@ CONSUL = "consul-requests consul-detection"
 ONE_CORE = "reads-whole writes"
 CHARTS = {
     "performance-browsers.svg": [
-        Panel("Time to connect a call (s)", "Chromium and Firefox", "networks",
-              r"^three hosts[:,] (direct call|symmetric NAT|no UDP|only port 443)"),
+        Panel("Time to connect a call (ms)", "Chromium, home NAT", "connect",
+              r"^home NAT: call \(ms\)"),
         Panel("CPU per idle page (µs/s)", "Simulated pages", "public-cost",
               "^10,000 pages, one node: CPU per idle page"),
         Panel("Transfer of 100 MB (MB/s)", "Chromium, loopback", "transfers", "100 MB"),
