@@ -9,7 +9,7 @@ const REASONS = new Map([
 
 /** Returns true if either end of the selected path is a relay.
  * @param {RTCPeerConnection} connection */
-async function isRelayed(connection) {
+export async function isRelayed(connection) {
   const rows = new Map();
   (await connection.getStats()).forEach((row) => rows.set(row.id, row));
   /* Firefox marks the pair itself, and Chromium names it in the transport. */

@@ -138,8 +138,13 @@ export class Calls {
    *   pacing?: Pacing} & Pick<Platform, 'onResult'>} options
    */
   constructor(options) {
-    const servers = new IceServers(options.transport.fetchServers, options.timers);
+    const servers = new IceServers({ ...options, fetchServers: options.transport.fetchServers });
     this.#environment = { ...options, servers, requestQueue: this.requestQueue };
+  }
+
+  /** A call is likely. */
+  prepare() {
+    if (!this.#closed) this.#environment.servers.prepare();
   }
 
   /** @param {string} peerId */
@@ -454,6 +459,7 @@ export class Calls {
 
   /** The computer is online again, perhaps in another network. */
   onNetworkChange() {
+    this.#environment.servers.probe?.forget();
     for (const { negotiation } of this.#all) negotiation.restart();
   }
 

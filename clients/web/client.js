@@ -86,7 +86,10 @@ export class DiscoveryClient extends Working {
       this.#inbox.acknowledge(message);
       this.#receiver.withdraw(message);
     });
-    this.nodes.on('placed', () => this.#calls.onTransportReady());
+    this.nodes.on('placed', () => {
+      this.#calls.onTransportReady();
+      if (this.#acceptsCalls) this.#prepareCalls();
+    });
     this.nodes.on('message', ({ socket, said }) => {
       const isSignal = typeof said.data?.rtc?.session === 'string';
       if (said.message !== undefined && isSignal) socket.say('confirm', { message: said.message });
@@ -115,12 +118,21 @@ export class DiscoveryClient extends Working {
         fetchServers: this.#platform.fetchServers,
       },
       hasWebRtc: this.#hasWebRtc,
-      accepts: () => this.hears('connection') || Boolean(this.#calls.requestQueue.handler),
+      accepts: () => this.#acceptsCalls,
       admit: options.admit,
       verify: (peerId, signal, signature, offerSdp) => (publicKeyOf(peerId)
         ? enqueue(verifySignal(peerId, this.peerId, signal, signature, offerSdp)) : null),
       onChannel: (event) => this.emit('connection', event),
     });
+  }
+
+  get #acceptsCalls() {
+    return this.hears('connection') || Boolean(this.#calls.requestQueue.handler);
+  }
+
+  /* A client without a WebSocket cannot be called yet. */
+  #prepareCalls() {
+    if (this.socket && this.#hasWebRtc()) this.#calls.prepare();
   }
 
   /** Creates a client, and opens its identity.
@@ -138,6 +150,7 @@ export class DiscoveryClient extends Working {
       this.restate();
       Promise.resolve().then(() => this.#inbox.deliver());
     }
+    if (name === 'connection') this.#prepareCalls();
     return super.on(name, listener, isOnce);
   }
 
@@ -273,6 +286,7 @@ export class DiscoveryClient extends Working {
     if (this.isHeartbeating && this.#calls.isConnectedTo(peerId))
       return this.#calls.connect(peerId, options);
     const startedAt = performance.now();
+    this.#calls.prepare();
     await this.#awaitNode(options);
     if (peerId === this.peerId) throw invalid('peer_id', 'a client cannot connect to itself');
     return this.#calls.connect(peerId, options, performance.now() - startedAt);
@@ -280,6 +294,7 @@ export class DiscoveryClient extends Working {
 
   handleRequests(handler, options) {
     this.#calls.requestQueue.setHandler(handler, options);
+    this.#prepareCalls();
   }
 
   async joinRoom(name, options) {

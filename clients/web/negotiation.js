@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 /* negotiation.js - the state machine that sets up one RTCPeerConnection, and keeps it working */
+import { CandidateBatches, isFirstOfType } from './candidates.js';
 import { compress, decompress } from './compression.js';
 import { AuroraError, droppedError, isNodeFault } from './error.js';
 import { END_CLOSED, END_NEGOTIATION_FAILED, END_NO_PATH, END_UNKNOWN_SESSION, announcement,
-         resolveExtensionIds, summarize, winsCollision, withCheckPriority, withRole }
-  from './signals.js';
+         candidatesOf, isOfLastRound, resolveExtensionIds, summarize, winsCollision,
+         withCheckPriority, withRole } from './signals.js';
 import { NamedTimers } from './timers.js';
 import { directionsOf, isLarge, isRefusal, recordStreams, reportTrackError } from './tracks.js';
 
-/* How long a description waits for candidates, which would otherwise need a message each. */
+/* How long a first description waits for its first candidate, which would need a message. */
 const GATHERING_MS = 150;
-const RELAY_GATHERING_MS = 250;
-/* How long after the answer the caller waits for a path, before it tries more relays. */
+/* How long the caller waits for a path, before it tries more relays. This counts from the answer,
+ * and again from the other side's first reflexive candidate and its first relay. */
 const PATH_MS = { none: 1250, one: 2000 };
 /* The first delays before messages are repeated, after a delivery and after a failure. */
 const REPEAT_MS = 2000;
@@ -90,6 +91,7 @@ export class Negotiation {
   #environment;
   #onChange;
   #timers;
+  #batches;
   #resume = () => {};
   /** Operations on the connection, which run one at a time. @type {Promise<void>} */
   #tasks = new Promise((resolve) => { this.#resume = () => resolve(undefined); });
@@ -106,7 +108,9 @@ export class Negotiation {
   #answer = null;
   /** The last round's candidates that its description lacks. @type {Signal[]} */
   #candidates = [];
-  /** Set while a description waits for candidates. @type {(() => void) | null} */
+  /** Of the other side's candidates. @type {Set<string>} */
+  #peerTypes = new Set();
+  /** Set while a description waits for a candidate. @type {(() => void) | null} */
   #finishGathering = null;
   /** Received messages that wait for their turn in #tasks. @type {Set<Signal>} */
   #queued = new Set();
@@ -140,7 +144,12 @@ export class Negotiation {
     this.#awaitsChannel = !isCaller;
     this.relays = relays;
     this.winsCollision = winsCollision(environment.transport.ownId(), peerId);
-    this.#enqueue(() => environment.servers.refresh());
+    this.#batches = new CandidateBatches(this, this.#timers, (candidate) => {
+      this.#candidates.push({ session, candidate });
+      this.#transmit(this.#candidates.slice(-1));
+    });
+    const { servers } = environment;
+    this.#enqueue(() => (relays === 'none' ? servers.awaitProbe() : servers.refresh()));
     this.#enqueue(() => this.#createConnection());
   }
 
@@ -160,9 +169,9 @@ export class Negotiation {
   }
 
   #createConnection() {
-    const { servers, createConnection } = this.#environment;
+    const { servers } = this.#environment;
     if (this.isCaller && !servers.omitsAny(this.relays)) this.relays = undefined;
-    const connection = createConnection({ iceServers: servers.select(this.relays) });
+    const connection = servers.createConnection(this.relays);
     /* The connection's `on...` handlers belong to the application. */
     connection.addEventListener('negotiationneeded', () => {
       this.#needsOffer = true;
@@ -179,7 +188,7 @@ export class Negotiation {
 
   /** @param {Signal} signal */
   receive(signal) {
-    const { description, round, compression, candidate, failed, end } = signal;
+    const { description, round, compression, failed, end } = signal;
     if (end !== undefined) {
       this.#onPeerEnd(end);
       return;
@@ -192,9 +201,15 @@ export class Negotiation {
       this.#queued.delete(signal);
       if (description) await this.#onDescription(await decompress(description), round);
       else if (failed && failed === this.#offer?.round) this.#onTooLarge(this.#offer);
-      /* A candidate may be unusable, or of another round, while other candidates work. */
-      else if (candidate) await this.connection.addIceCandidate(candidate).catch(() => {});
+      else for (const candidate of candidatesOf(signal)) await this.#addCandidate(candidate);
     });
+  }
+
+  /** @param {RTCIceCandidateInit} candidate may be unusable, or of another round */
+  #addCandidate(candidate) {
+    const isWaiting = this.state === 'connecting' && this.#timers.has('path');
+    if (isFirstOfType(this.#peerTypes, candidate) && isWaiting) this.#awaitPath();
+    return this.connection.addIceCandidate(candidate).catch(() => {});
   }
 
   async #offerIfNeeded() {
@@ -221,16 +236,15 @@ export class Negotiation {
     this.repeat();
   }
 
-  /** Applies our next description, and passes it on with the candidates that appear soon.
+  /** Applies our next description, and passes it on.
    * @param {(description: Description) => void} send */
   async #describe(send) {
+    const gathering = this.#completedRounds === 0 && new Promise((resolve) => {
+      this.#finishGathering = () => resolve(null);
+      this.#timers.set('gathering', GATHERING_MS, this.#finishGathering);
+    });
     await this.connection.setLocalDescription();
-    if (this.#completedRounds === 0 && this.connection.iceGatheringState !== 'complete')
-      await new Promise((resolve) => {
-        this.#finishGathering = () => resolve(null);
-        const ms = this.relays === 'none' ? GATHERING_MS : RELAY_GATHERING_MS;
-        this.#timers.set('gathering', ms, this.#finishGathering);
-      });
+    await gathering;
     this.#timers.clear('gathering');
     this.#finishGathering = null;
     const { type, sdp } = /** @type {Description} */ (this.connection.localDescription);
@@ -240,11 +254,8 @@ export class Negotiation {
 
   /** @param {RTCIceCandidate | null} candidate null after the last one */
   #onCandidate(candidate) {
-    if (!candidate) this.#finishGathering?.();
-    if (!candidate?.candidate || this.#finishGathering) return;
-    const signal = { session: this.session, candidate: candidate.toJSON() };
-    this.#candidates.push(signal);
-    this.#transmit([signal]);
+    if (this.#finishGathering) this.#finishGathering();
+    else if (candidate?.candidate) this.#batches.add(candidate.toJSON());
   }
 
   /** @param {Description} description @param {number | undefined} sentRound */
@@ -252,7 +263,9 @@ export class Negotiation {
     if (this.state === 'ended') return;
     const received = summarize(description), last = summarize(this.remoteDescription);
     const isOffer = description.type === 'offer', next = this.#completedRounds + 1;
-    const round = sentRound ?? this.#inferRound(description);
+    const local = /** @type {Description} */ (this.connection.localDescription);
+    const round = sentRound ?? next
+      - Number(isOfLastRound(description, this.#offer?.description, local, this.remoteDescription));
     if (next === 1) this.peerSendsRounds = sentRound !== undefined;
     const hasPriority = this.peerSendsRounds ? this.isCaller : this.winsCollision;
     if (round < next) {
@@ -276,19 +289,6 @@ export class Negotiation {
     if (this.#heldOffer) this.receive(this.#heldOffer);
     this.#awaitsChannel = false;
     this.#heldOffer = null;
-  }
-
-  /** Older clients answer every copy of an offer, so an answer may belong to the previous one.
-   * @param {Description} description @returns {number} */
-  #inferRound(description) {
-    const { remoteDescription, connection: { localDescription } } = this;
-    const [received, offered, local, remote] =
-      [description, this.#offer?.description, localDescription, remoteDescription].map(summarize);
-    const isOld = description.type === 'offer' ? received.version === remote.version
-      : received.sectionCount !== offered.sectionCount
-        || (offered.ufrag !== local.ufrag && received.ufrag === remote.ufrag);
-    const isSameConnection = remoteDescription && received.fingerprint === remote.fingerprint;
-    return this.#completedRounds + (isOld && isSameConnection ? 0 : 1);
   }
 
   /** @param {Description} offer */
@@ -321,7 +321,7 @@ export class Negotiation {
     this.#needsOffer = false;
     if (restarts && this.#defersAnswers) await this.#awaitCandidate(this.#completedRounds + 1);
     await this.#applyRemote(answer, restarts);
-    if (offer.relays) this.#awaitPath(PATH_MS[offer.relays]);
+    if (offer.relays) this.#awaitPath();
     this.#completeRound(restarts);
   }
 
@@ -332,9 +332,11 @@ export class Negotiation {
     this.remoteDescription = received;
     this.#offer = this.#answer = null;
     this.#timers.clear('answer', 'tracks');
+    if (!last) this.#batches.flush();
     if (restarts) {
       this.#needsRestart = false;
       this.#candidates = [];
+      this.#batches.reset();
       if (this.#isFirefox || summarize(received).isFirefox)
         this.#timers.set('search', CANDIDATES_MS, () => {});
     }
@@ -361,8 +363,8 @@ export class Negotiation {
   async #awaitCandidate(restartRound) {
     const { ufrag, hasCandidates } = summarize(this.remoteDescription);
     /** @param {Signal} signal */
-    const isAwaited = ({ candidate, round = 0 }) =>
-      (candidate ? (candidate.usernameFragment ?? ufrag) === ufrag : round > restartRound);
+    const isAwaited = (signal) => (signal.round ?? 0) > restartRound
+      || candidatesOf(signal).some(({ usernameFragment }) => (usernameFragment ?? ufrag) === ufrag);
     await new Promise((resolve) => {
       this.#timers.set('candidate', CANDIDATES_MS, () => resolve(null));
       this.#onQueued = () => (hasCandidates || [...this.#queued].some(isAwaited)) && resolve(null);
@@ -490,11 +492,11 @@ export class Negotiation {
     return ['connected', 'completed'].includes(this.connection?.iceConnectionState);
   }
 
-  /** More relays would not help while the node refuses our candidates. @param {number} ms */
-  #awaitPath(ms, wasRefused = false) {
-    this.#timers.set('path', ms, () => {
+  /** More relays would not help while the node refuses our candidates. */
+  #awaitPath(wasRefused = false) {
+    this.#timers.set('path', PATH_MS[this.relays ?? 'one'], () => {
       const isRefused = this.#candidates.some((signal) => this.#unsent.has(signal));
-      if (isRefused || wasRefused) this.#awaitPath(ms, isRefused);
+      if (isRefused || wasRefused) this.#awaitPath(isRefused);
       else if (!this.#hasPath) this.#endWithoutPath();
     });
   }

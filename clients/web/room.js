@@ -509,6 +509,11 @@ export class Room extends Emitter {
 
   /* --- Events of the client ------------------------------------------------------------------ */
 
+  /** @internal */
+  onSocketOpen() {
+    this.#calls.prepare();
+  }
+
   /** The member's subscriptions may have lost messages. @internal */
   onMissed() {
     this.#calls.onTransportReady();

@@ -91,8 +91,7 @@ export class Rooms {
     const forgetPage = whenPageIsUnloaded((isLast) => room.onPageUnloaded(isLast));
     try {
       /* The inbox comes first, because replies to a hello go there. */
-      await this.#subscribe(inbox, room);
-      await this.#subscribe(group, room);
+      await Promise.all([inbox, group].map((each) => this.#subscribe(each, room)));
       await room.greet();
     } catch (error) {
       room.leave();
@@ -126,6 +125,10 @@ export class Rooms {
     this.#subscribers.set(group, (this.#subscribers.get(group) ?? new Set()).add(room));
     for (let failureCount = 1; ; failureCount++)
       try {
+        await this.#client.connect();
+        /* The other subscription may have failed, and the member has then left. */
+        if (!this.#subscribers.get(group)?.has(room)) return;
+        room.onSocketOpen();
         return await this.#client.join(group, ({ data }) => this.#deliver(group, data));
       } catch (error) {
         const delayMs = nodes.retryMs(failureCount);

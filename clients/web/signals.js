@@ -10,8 +10,9 @@ import { encodeText, hexOf } from './encoding.js';
  *   replaces `sdp` on the way; see compression.js
  * @typedef {'none' | 'one' | undefined} Relays the TURN servers of a session; undefined means all
  * @typedef {{session: string, description?: Description, round?: number, relays?: Relays,
- *   compression?: string, features?: unknown[], candidate?: RTCIceCandidateInit, failed?: number,
- *   end?: string, fingerprint?: string, isVerified?: boolean}} Signal `isVerified` is never sent
+ *   compression?: string, features?: unknown[],
+ *   candidate?: RTCIceCandidateInit | RTCIceCandidateInit[], failed?: number, end?: string,
+ *   fingerprint?: string, isVerified?: boolean}} Signal `isVerified` is never sent
  */
 
 /* Reasons in `end` messages that have their own error codes. Released clients send and match these
@@ -25,10 +26,13 @@ export const END_NO_PATH = /(^|: )no network path to /;
  * Firefox encodes the interface and the component. The bits between rank the STUN servers. */
 const PEER_REFLEXIVE_PRIORITY = 110 << 24;
 const INTERFACE_BITS = 0xffe0ff;
+const FEATURES = ['messages', 'streams', 'requests', 'candidates'];
 
 /** Returns what this client supports, as fields of its message in the first round. */
-export const announcement = () =>
-  ({ compression: supportedCompression(), features: ['messages', 'streams', 'requests'] });
+export const announcement = () => ({ compression: supportedCompression(), features: FEATURES });
+
+/** @param {Signal} signal */
+export const candidatesOf = ({ candidate = [] }) => [candidate].flat();
 
 /** Returns the well-formed fields of another peer's message.
  * @param {any} received has a session @returns {Signal} */
@@ -43,7 +47,8 @@ export function parseSignal(received) {
   /* The first round must be plain, because its text identifies the session. */
   const isDeflated = typeof deflated === 'string' && Number.isSafeInteger(round) && round > 1;
   if (!['offer', 'answer'].includes(type) || !(isDeflated || typeof sdp === 'string'))
-    return typeof candidate?.candidate === 'string' ? { session, candidate } : { session };
+    return candidatesOf(received).every((one) => typeof one?.candidate === 'string')
+      ? { session, candidate } : { session };
   return {
     session, description: isDeflated ? { type, sdp: '', deflated } : { type, sdp },
     compression: compression === 'deflate' ? compression : undefined,
@@ -69,6 +74,18 @@ export function summarize(description) {
   };
 }
 
+/** Older clients answer every copy of an offer, so a description may belong to the last round.
+ * @param {Description} description @param {Description | undefined} offer our unanswered one
+ * @param {Description | null} localDescription @param {Description | null} remoteDescription */
+export function isOfLastRound(description, offer, localDescription, remoteDescription) {
+  const [received, offered, local, remote] =
+    [description, offer, localDescription, remoteDescription].map(summarize);
+  const isOld = description.type === 'offer' ? received.version === remote.version
+    : received.sectionCount !== offered.sectionCount
+      || (offered.ufrag !== local.ufrag && received.ufrag === remote.ufrag);
+  return isOld && remoteDescription !== null && received.fingerprint === remote.fingerprint;
+}
+
 /** When it answers an ICE restart, Firefox picks a new DTLS role if it may, and Chromium rejects
  * that. So this states the role that the description's author already has.
  * @param {Description} description @param {string} role @returns {Description} */
@@ -81,13 +98,14 @@ export function withRole({ type, sdp }, role) {
  * If it ranks a restart's path below the old one, it never uses it, and keeps sending to Firefox's
  * old port, which drops the data. @param {Signal} signal @returns {Signal} */
 export function withCheckPriority(signal) {
-  const { description, candidate } = signal;
+  const { description } = signal;
   /** @param {string} text */
   const edit = (text) => text.replace(
     /(candidate:\S+ \d+ UDP )(\d+)(?= \S+ \d+ typ (?:host|srflx))/g,
     (_, start, priority) => start + (PEER_REFLEXIVE_PRIORITY + (priority & INTERFACE_BITS)));
-  return description ? { ...signal, description: { ...description, sdp: edit(description.sdp) } }
-    : { ...signal, candidate: { ...candidate, candidate: edit(candidate?.candidate ?? '') } };
+  if (description)
+    return { ...signal, description: { ...description, sdp: edit(description.sdp) } };
+  return { ...signal, candidate: JSON.parse(edit(JSON.stringify(signal.candidate))) };
 }
 
 /** Chromium keeps the RTP header extension IDs of a dropped offer, even if the other side has since

@@ -4,6 +4,7 @@
  * docs/reference/peer-security.md, "Signed signals", describes the signed text. */
 import { bytesOfHex, encodeFields, encodeText, hexOf } from './encoding.js';
 import { webCrypto } from './host.js';
+import { candidatesOf } from './signals.js';
 
 /** @typedef {import('./signals.js').Signal} Signal */
 
@@ -13,10 +14,12 @@ export const publicKeyOf = (peerId) => /^ed25519:([0-9a-f]{64})$/.exec(peerId)?.
 /** Follows parseSignal(), so that the signature covers the meaning that a signal is given.
  * @param {Signal} signal @param {string} offerSdp
  * @returns {Promise<unknown[]>} the type, round, body and binding */
-async function meaningOf({ end, fingerprint, failed, description, round, candidate }, offerSdp) {
+async function meaningOf(signal, offerSdp) {
+  const { end, fingerprint, failed, description, round } = signal;
   if (end !== undefined) return ['end', '', end, fingerprint];
   if (failed !== undefined) return ['failed', failed, '', ''];
-  if (!description) return ['candidate', '', candidate?.candidate, ''];
+  if (!description)
+    return ['candidate', '', candidatesOf(signal).map(({ candidate }) => candidate).join('\n'), ''];
   const { type, sdp, deflated } = description;
   if (deflated !== undefined) return [type, round, deflated, 'deflated'];
   if (type !== 'answer' || round !== 1) return [type, round, sdp, ''];

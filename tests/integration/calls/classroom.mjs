@@ -3,25 +3,29 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DiscoveryClient } from '../../../clients/web/aurora.js';
+import { joinRoom } from '../../../clients/web/aurora_room.js';
 import { TICK_MS } from '../../web/rtc/clock.mjs';
 import { MockConnection } from '../../web/rtc/mock_connection.mjs';
+import { network } from '../../web/rtc/networks.mjs';
 
 const { scenario, endpoints, apiKey, pageCount, hostPids, metrics } = JSON.parse(process.argv[2]);
 const ARRIVAL_MS = 5000;
 const CALLS_PER_PAGE = 5;
 const DEADLINE_MS = 60000;
-/* Nodes count a visitor's messages by size, so descriptions are about as long as a browser's: with
- * a local and a public candidate, and one more for each TURN URL. */
-const DESCRIPTION_BYTES = 800;
-const CANDIDATE_BYTES = 150;
+/* Nodes count a visitor's messages by size, so descriptions are about as long as a browser's, with
+ * its first candidate. */
+const DESCRIPTION_BYTES = 620;
 
 let lastId = 0;
 const byFingerprint = new Map();
 const world = {
-  connections: new Set(), deadRelays: [], gatheringMs: 200, needsRelay: scenario === 'relayed',
+  connections: new Set(), deadRelays: [], needsRelay: scenario === 'relayed',
   nextId: () => String(++lastId), random: Math.random,
 };
-const browser = { host: { world, isUp: true, network: 'school' },
+const kind = { relayed: 'symmetric', 'room-symmetric': 'symmetric', 'room-no-udp': 'no-udp' };
+const gather = network(kind[scenario] ?? 'home',
+                       { interfaceCount: scenario === 'room-cameras' ? 2 : 1 });
+const browser = { host: { world, isUp: true, network: 'school', gather },
                   post: (ms, run) => setTimeout(run, ms) };
 globalThis.RTCPeerConnection = class extends MockConnection {
   constructor(configuration) {
@@ -42,8 +46,7 @@ globalThis.RTCPeerConnection = class extends MockConnection {
     const description = super.localDescription;
     if (!description) return null;
     const { type, sdp } = description;
-    const bytes = DESCRIPTION_BYTES + CANDIDATE_BYTES * (sdp.match(/ turns?:/g)?.length ?? 0);
-    return { type, sdp: `${`${sdp}a=padding:`.padEnd(bytes, 'x')}\r\n` };
+    return { type, sdp: `${`${sdp}a=padding:`.padEnd(DESCRIPTION_BYTES, 'x')}\r\n` };
   }
 };
 setInterval(() => world.connections.forEach((connection) => connection.tick()), TICK_MS);
@@ -99,6 +102,30 @@ async function callEachOther() {
   return { connected, signals, seconds: (Date.now() - beganAt) / 1000 };
 }
 
+/* All members join at once. Further pages load meanwhile, and each must succeed at once. */
+async function fillRoom() {
+  const beganAt = Date.now(), name = randomUUID();
+  const password = scenario === 'room-password' ? name : undefined;
+  const rooms = await Promise.all(Array.from({ length: pageCount }, () =>
+    joinRoom(endpoints[0], name, { apiKey, password, metadata: { name: 'a nickname' } })));
+  const channelCount = () => rooms.reduce((sum, { members }) => sum + members.size, 0);
+  let isLoading = true, loaded = 0;
+  const loading = (async () => {
+    for (; isLoading; await sleep(500))
+      await openPage().then(async (page) => {
+        await page.discover({ archetypes: 'browser' });
+        await page.close();
+        loaded++;
+      }).catch((error) => countFailure(`page ${error.status ?? error.code}`));
+  })();
+  await until(() => channelCount() === pageCount * (pageCount - 1));
+  const seconds = (Date.now() - beganAt) / 1000;
+  isLoading = false;
+  await loading;
+  const withRelay = [...world.connections].filter(({ relays }) => relays.size > 0).length;
+  return { connected: channelCount() / 2, withRelay, loaded, seconds };
+}
+
 async function loseHost() {
   const pages = await arrive(openPage);
   const isBack = ({ socket }) => socket?.isOpen && socket.endpoint !== endpoints[0];
@@ -117,5 +144,5 @@ async function loseHost() {
   return { reachable, sockets, seconds };
 }
 
-const result = await (scenario.startsWith('dead') ? loseHost() : callEachOther());
+const result = await ({ dead: loseHost, room: fillRoom }[scenario.split('-')[0]] ?? callEachOther)();
 process.stdout.write(`${JSON.stringify({ ...result, failures })}\n`, () => process.exit());

@@ -3,6 +3,11 @@
 """Measures many pages at one address, on three nodes with the limits of a public site.
 
 direct, relayed  60 pages arrive within five seconds, and call five others each.
+room-home, room-symmetric, room-no-udp
+                 30 members behind that kind of NAT join a room at once, and reach each other
+                 directly. `withRelay` counts the connections that hold a relay.
+room-cameras     The same at home, where each page has two interfaces, as with a camera.
+room-password    The same at home, with a password.
 dead-proxy       200 pages lose their HAProxy's host. Their node stays, and keeps the dead sockets.
 dead-node        200 pages lose the host of both their HAProxy and their node.
 
@@ -30,6 +35,8 @@ import site_templates  # noqa: E402
 from harness import Cluster, Node, aurora, secret_file, wait_until  # noqa: E402
 
 PAGE_COUNTS = {"direct": 60, "relayed": 60, "dead-proxy": 200, "dead-node": 200}
+ROOMS = ("room-home", "room-symmetric", "room-no-udp", "room-cameras", "room-password")
+PAGE_COUNTS.update(dict.fromkeys(ROOMS, 30))
 PROXY_LIMITS = "global\n    nbthread 1\n    maxconn 1000\n"
 
 

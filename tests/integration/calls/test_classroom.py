@@ -26,3 +26,11 @@ def test_two_hundred_pages_return_before_their_dead_sockets_time_out(cluster):
     result = measure(cluster, "dead-proxy")
     assert (result["reachable"], result["failures"]) == (200, {}), result
     assert result["sockets"] > 300, result
+
+
+@pytest.mark.parametrize("scenario", ["room-symmetric", "room-no-udp"])
+def test_thirty_members_fill_a_room_and_hold_few_relays(cluster, scenario):
+    """A busy machine can delay calls until they try relays, so this allows for some of those."""
+    result = measure(cluster, scenario)
+    assert (result["connected"], result["failures"]) == (435, {}), result
+    assert result["loaded"] > 0 and 0 < result["withRelay"] <= 300, result

@@ -168,6 +168,7 @@ export class MockConnection extends Target {
   peakBufferedBytes = 0;
   senders = [];
   relays = new Set(); /* every TURN URL on which this connection has an allocation */
+  foundAt = new Map(); /* by candidate */
   #id;
   #servers;
   #version = 0;
@@ -187,6 +188,7 @@ export class MockConnection extends Target {
   #partner = null;
   #state = 'new';
   #silentMs = 0;
+  #checkedMs = 0;
 
   constructor(page, configuration) {
     super();
@@ -408,20 +410,31 @@ export class MockConnection extends Target {
     const generation = this.#generation = { ufrag, network, candidates: [] };
     const relays = this.#servers.filter((url) => url.startsWith('turn'));
     const routes = ['direct', ...relays.filter((url) => !world.deadRelays.includes(url))];
+    const { found, isComplete } = this.page.host.gather?.(this.#servers) ?? {
+      found: routes.map((route) => [1 + world.gatheringMs * world.random(), route]),
+      isComplete: routes.length > relays.length,
+    };
     for (const url of relays) this.relays.add(url);
     this.#wantsRestart = false;
     this.iceGatheringState = 'gathering';
-    for (const route of routes)
+    for (const [ms, route] of found)
       this.post(() => {
         if (generation !== this.#generation) return;
         const json = { candidate: `candidate:${ufrag} ${route}`, sdpMid: '0',
                        usernameFragment: ufrag };
         generation.candidates.push(json.candidate);
+        this.foundAt.set(json.candidate, world.clock?.now);
         this.fire('icecandidate', { candidate: { ...json, toJSON: () => json } });
-        if (generation.candidates.length <= relays.length) return;
+        if (generation.candidates.length < found.length || !isComplete) return;
         this.iceGatheringState = 'complete';
         this.fire('icecandidate', { candidate: null });
-      }, 1 + world.gatheringMs * world.random());
+      }, ms);
+  }
+
+  async getStats() {
+    const candidateType = this.world.needsRelay ? 'relay' : 'host';
+    return [{ id: 'pair', selected: true, localCandidateId: 'local' },
+            { id: 'local', candidateType }];
   }
 
   addIceCandidate({ candidate }) {
@@ -443,6 +456,7 @@ export class MockConnection extends Target {
       const routes = [this.#routesTo(other), other.#routesTo(this)];
       if (routes.some((list) => list.length === 0) || !other.page.host.isUp) continue;
       if (this.world.needsRelay && !routes.flat().some((one) => one.includes('turn'))) continue;
+      if (this.world.checkMs && (this.#checkedMs += TICK_MS) < this.world.checkMs) continue;
       const ends = [this, other];
       this.#path = other.#path = ends.map((end) => ({ end, network: end.page.host.network }));
       if (this.#partner || other.#partner) return;

@@ -116,6 +116,8 @@ class Host {
   /* These two select a browser's quirks, which mock_connection.mjs describes. */
   isFirefox = false;
   opensLate = false;
+  /** Replaces the mock's simple candidates; see networks.mjs. */
+  gather = null;
   /** Gets each channel of the host's pages. */
   application = (channel) => { channel.onmessage = ({ data }) => channel.received.push(data); };
   deferred = [];
@@ -176,6 +178,9 @@ export class World {
   deadRelays = [];
   needsRelay = false;
   gatheringMs = 50;
+  fetchMs = 30;
+  /** How long a side checks a working pair of candidates. */
+  checkMs = 0;
   /** Returns `lost`, `delayed`, `overtaken`, `repeated`, an error, or nothing. Requests for the
    * list of servers have no signal. */
   faultOf = (_signal, _from) => undefined;
@@ -216,7 +221,7 @@ export class World {
     if (!page.host.isUp) return page.respond(3000, UNREACHABLE);
     const fault = this.faultOf(undefined, page.host.id);
     const servers = ['stun:one:3478', ...this.relays].map((url) => ({ urls: [url] }));
-    return page.respond(30, fault instanceof Error ? fault : { ice_servers: servers });
+    return page.respond(this.fetchMs, fault instanceof Error ? fault : { ice_servers: servers });
   }
 
   send(page, to, signal) {
