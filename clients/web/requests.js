@@ -35,6 +35,8 @@ export class Requests {
   #pending = new Map();
   /** By number, the other side's unfinished requests. @type {Map<number, AbortController>} */
   #served = new Map();
+  /** Ends when the large replies so far have been sent. @type {Promise<unknown>} */
+  #replying = Promise.resolve();
   #lastId = 0;
   #link;
   #trust;
@@ -121,6 +123,11 @@ export class Requests {
       return;
     }
     const { signal } = cancellation, isVerified = this.#trust.isVerified === true;
+    let holdsPlace = true;
+    const release = () => {
+      if (holdsPlace) queue.release(size);
+      holdsPlace = false;
+    };
     this.#served.set(id, cancellation);
     try {
       const request = { ...await read({ signal }), peerId, isVerified, signal, reply };
@@ -136,18 +143,27 @@ export class Requests {
           throw error;
         }
       });
-      if (signal.aborted) return;
-      await new Promise((resolve, reject) => {
-        onAbort(signal, link.send({ type: 'reply', id }, payload,
-                                  ({ bytes }) => bytes === payload.size && resolve(null), reject));
-        if (payload.small) resolve(null);
+      /** @type {(onSent?: (result: null) => void, onError?: (error: Error) => void) => unknown} */
+      const send = (onSent, onError) => onAbort(signal, link.send(
+        { type: 'reply', id }, payload, ({ bytes }) => bytes === payload.size && onSent?.(null),
+        onError));
+      if (payload.small) {
+        if (!signal.aborted) send();
+        return;
+      }
+      /* The caller's next request may overtake its confirmation, and must find the place free. */
+      const sending = this.#replying.then(() => {
+        release();
+        return signal.aborted || new Promise(send);
       });
+      this.#replying = sending.catch(() => {});
+      await sending;
     } catch (error) {
       const message = String(error?.message ?? error).slice(0, MESSAGE_MAX_CHARS);
       if (!signal.aborted) link.send({ type: 'error', id, code: 'failed', message });
     } finally {
       this.#served.delete(id);
-      queue.release(size);
+      release();
     }
   }
 

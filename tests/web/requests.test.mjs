@@ -82,11 +82,11 @@ testScene('a handler may reuse its buffer', async ({ anna, handle, advance }) =>
   handle(({ data }) => buffer.fill(data));
   const results = [request(anna, 1), request(anna, 2)];
   await advance(10000);
-  assert.deepEqual(results.map(({ reply }) => [...new Set(new Uint8Array(reply.data))]), [[1], [2]]);
+  assert.deepEqual(results.map(({ reply }) => [...new Set(Buffer.from(reply.data))]), [[1], [2]]);
 });
 
 testScene('a failure has a message, and its stack stays with the worker', async (scene) => {
-  const { anna, handle, advance, world } = scene, error = new Error(`bad shape${'!'.repeat(99999)}`);
+  const { anna, handle, advance, world } = scene, error = new Error('bad shape'.padEnd(1e5));
   handle(({ data }) => {
     if (data === 'throw') throw error;
     return data === 'map' ? new Map() : data;
@@ -134,6 +134,17 @@ testScene('the limits count all callers', async ({ anna, ben, advance, echoAfter
   assert.deepEqual(started.map(({ data }) => data), [0, 1, 2, 4]);
 });
 
+testScene('a caller that has its large reply finds the place free', async (scene) => {
+  const { anna, handle, advance } = scene, reply = bytesOf(LARGE);
+  handle(() => reply, { queue: 0 });
+  const first = request(anna, 1);
+  await advance(600);
+  const second = request(anna, 2); /* as if it had overtaken the confirmation */
+  assert.equal(first.reply, undefined);
+  await advance(10000);
+  assert.deepEqual(codesOf([first, second]), ['replied', 'replied']);
+});
+
 testScene('the queue bounds the bytes that it holds', async ({ worker, handle }) => {
   const { requestQueue: queue } = worker.page.calls, size = 256 << 20;
   handle(() => {});
@@ -151,7 +162,8 @@ testScene('the default timeout allows ten requests of 5 s', async (scene) => {
   echoAfter(1e6);
   const late = request(anna, 'late');
   await advance(130000);
-  assert.deepEqual([late.error.code, late.ms, started[10].signal.aborted], ['timeout', 120000, true]);
+  assert.deepEqual([late.error.code, late.ms], ['timeout', 120000]);
+  assert(started[10].signal.aborted);
 });
 
 testScene('progress in either direction restarts the timeout', async (scene) => {
@@ -164,7 +176,7 @@ testScene('progress in either direction restarts the timeout', async (scene) => 
   assert(progress.length > 10 && progress.at(-1) === size);
 });
 
-testScene('a cancelled request leaves the queue, but a running one keeps its turn', async (scene) => {
+testScene('a cancelled request leaves the queue, or keeps its turn if it runs', async (scene) => {
   const { anna, advance, echoAfter, started } = scene;
   echoAfter(5000, { queue: 1 });
   const results = [request(anna, 'running'), request(anna, 'queued')];
@@ -256,7 +268,7 @@ test(`random requests get their own replies, and leave nothing behind (seed ${SE
     }
     await advance(60000);
     for (const { reply, error, data } of results)
-      assert(reply ? Buffer.from(reply.data).equals(data) : ['aborted', 'busy'].includes(error.code),
+      assert(reply ? Buffer.from(reply.data).equals(data) : /^(aborted|busy)$/.test(error.code),
              `seed ${seed}: ${error}`);
     const indexes = started.map(({ data }) => new Uint8Array(data)[0]);
     assert.equal(new Set(indexes).size, indexes.length, `seed ${seed}: a handler ran twice`);
