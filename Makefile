@@ -150,7 +150,7 @@ $(BUILD)/console.html: $(wildcard clients/web/console/* clients/web/pages/*) \
 # Without esbuild there is no bundle, so each build tries again.
 ESBUILD ?= esbuild
 $(BUNDLES): $(BUILD)/%.bundle.js: $(wildcard clients/web/*.js) node/daemon/app/bundle.sh NOTICE \
-    | packages
+    node/daemon/app/internal_names.txt | packages
 	$(call say,BUNDLE)
 	$(Q)mkdir -p $(@D) && node/daemon/app/bundle.sh $(call quoted,$(ESBUILD)) clients/web/$*.js $@
 $(BUILD)/node/pages_data.c: $(SERVED) $(BUNDLES) $(BUILD)/sim.html $(BUILD)/console.html FORCE

@@ -12,11 +12,10 @@ const SPARE_RELAYS_MAX = 3;
 /* A call may start on its relay, and find the direct path a little later. */
 const SETTLING_MS = 3000;
 
-/** Returns the public port of a server-reflexive candidate, and its public address and local
- * socket. @param {RTCPeerConnectionIceEvent} event */
+/** For a server-reflexive candidate, matches its public address, its port and its local socket.
+ * @param {RTCPeerConnectionIceEvent} event */
 const mappingOf = ({ candidate }) =>
-  /(?<address>\S+) (?<port>\d+) typ srflx(?<socket> raddr \S+ rport \d+)?/
-    .exec(candidate?.candidate ?? '')?.groups;
+  /(\S+) (\d+) typ srflx( raddr \S+ rport \d+)?/.exec(candidate?.candidate ?? '');
 
 /**
  * The probe only sends STUN requests, which allocate nothing. No response suggests that UDP is
@@ -35,7 +34,6 @@ export class NetworkProbe {
   #stop = () => {};
   /** @type {Set<RTCPeerConnection>} */
   #spare = new Set();
-  #lastId = 0;
   #platform;
   #timers;
 
@@ -70,22 +68,22 @@ export class NetworkProbe {
         resolve();
       };
       const stop = this.#stop = () => {
-        this.#timers.clear('decide', 'stop');
+        this.#timers.clear('wait', 'stop');
         connection.close();
         resolve();
       };
       /* The STUN requests leave with the host candidates, which a busy machine delays. */
       connection.addEventListener('icecandidate', (event) => {
-        const { address, port, socket } = mappingOf(event) ?? {};
+        const [, address, port, socket] = mappingOf(event) ?? [];
         if (port) ports.set(address + socket, (ports.get(address + socket) ?? new Set()).add(port));
-        this.#timers.set('decide', ports.size > 0 ? OTHERS_MS : waitMs, decide);
+        this.#timers.set('wait', ports.size > 0 ? OTHERS_MS : waitMs, decide);
         if (event.candidate) return;
         decide();
         stop();
       });
       connection.createDataChannel('');
       connection.setLocalDescription().catch(reject);
-      this.#timers.set('decide', 2 * waitMs, decide);
+      this.#timers.set('wait', 2 * waitMs, decide);
       this.#timers.set('stop', LISTEN_MS, stop);
     });
   }
@@ -104,14 +102,13 @@ export class NetworkProbe {
       if (this.#needsRelay && this.#ports.size === 0 && mappingOf(event)) this.forget();
     });
     if (!bringsRelay) return;
-    const name = String(++this.#lastId);
     const check = () => isRelayed(connection)
       .then((isUsed) => this.#spare[isUsed ? 'delete' : 'add'](connection), () => {});
     this.#spare.add(connection);
     connection.addEventListener('connectionstatechange', () => {
       if (connection.connectionState !== 'connected') return;
       check();
-      this.#timers.set(name, SETTLING_MS, check);
+      this.#timers.set(connection, SETTLING_MS, check);
     });
   }
 

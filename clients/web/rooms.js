@@ -91,7 +91,7 @@ export class Rooms {
     const forgetPage = whenPageIsUnloaded((isLast) => room.onPageUnloaded(isLast));
     try {
       /* The inbox comes first, because replies to a hello go there. */
-      await Promise.all([inbox, group].map((each) => this.#subscribe(each, room)));
+      await this.#subscribe([inbox, group], room);
       await room.greet();
     } catch (error) {
       room.leave();
@@ -119,17 +119,17 @@ export class Rooms {
   }
 
   /** Retries until the client's deadline, because a page may load while its node restarts.
-   * @param {string} group @param {Room} room */
-  async #subscribe(group, room) {
+   * @param {string[]} groups @param {Room} room */
+  async #subscribe(groups, room) {
     const { nodes } = this.#client, until = Date.now() + nodes.options.deadlineMs;
-    this.#subscribers.set(group, (this.#subscribers.get(group) ?? new Set()).add(room));
+    for (const group of groups)
+      this.#subscribers.set(group, (this.#subscribers.get(group) ?? new Set()).add(room));
     for (let failureCount = 1; ; failureCount++)
       try {
         await this.#client.connect();
-        /* The other subscription may have failed, and the member has then left. */
-        if (!this.#subscribers.get(group)?.has(room)) return;
         room.onSocketOpen();
-        return await this.#client.join(group, ({ data }) => this.#deliver(group, data));
+        return await Promise.all(groups.map((group) =>
+          this.#client.join(group, ({ data }) => this.#deliver(group, data))));
       } catch (error) {
         const delayMs = nodes.retryMs(failureCount);
         if (!isNodeFault(error) || Date.now() + delayMs > until) throw error;

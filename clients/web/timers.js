@@ -192,7 +192,7 @@ export class NamedTimers {
     this.#timers = timers;
   }
 
-  /** @param {string} name @param {number} ms @param {() => void} run */
+  /** @param {string | object} name @param {number} ms @param {() => void} run */
   set(name, ms, run) {
     this.clear(name);
     if (this.#isClosed) return;
@@ -207,7 +207,7 @@ export class NamedTimers {
     return this.#running.has(name);
   }
 
-  /** @param {string[]} names */
+  /** @param {(string | object)[]} names */
   clear(...names) {
     for (const name of names) {
       this.#timers.clear(this.#running.get(name));

@@ -172,7 +172,7 @@ testWorld('candidates share messages, but urgent ones never wait', async (scene)
 });
 
 for (const isCaller of [true, false])
-  testWorld(`an older ${isCaller ? 'callee' : 'caller'} gets each candidate alone`, async (scene) => {
+  testWorld(`an older ${isCaller ? 'callee' : 'caller'} gets single candidates`, async (scene) => {
     const { world, add, call } = scene, host = add('home', { interfaceCount: 3 });
     const hosts = [host, add('home', { kind: 'released' })];
     await call(...isCaller ? hosts : hosts.reverse());

@@ -22,26 +22,35 @@ cp "${entry%/*}"/*.js "$sources"
 
 # Minifying renames classes and functions. Programs see the names of the exports and of `Room`,
 # so the bundle restores those. Restoring all of them would cost 2 KB.
-cat >"$sources/bundle.js" <<END
-import * as exported from './$name';
+write_entry() { # IMPORTS VALUES
+    cat >"$sources/bundle.js" <<END
+import $1 from './$name';
 import { Room } from './room.js';
 export * from './$name';
-for (const [value, named] of Object.entries({ ...exported, Room }))
-    if (value !== 'default') Object.defineProperty(named, 'name', { value });
+for (const [value, named] of Object.entries({ $2, Room }))
+    Object.defineProperty(named, 'name', { value });
 END
+}
+
 if [ "$name" = aurora.js ]; then
+    write_entry '* as exported' '...exported, default: {}'
     echo "export { default } from './$name';" >>"$sources/bundle.js"
+    omitted='/^# Only for rooms/,$d'
     set --
 else
+    write_entry '{ AuroraError, joinRoom }' 'AuroraError, joinRoom'
     # The other bundle is only for browsers, so it omits the modules for Node.js.
     echo 'export const NodeWebSocket = null;' >"$sources/websocket.js"
     echo 'export const TokenFile = null;' >"$sources/access_token.js"
     echo 'export const dispatcherFor = null;' >"$sources/addresses.js"
     echo 'export const adaptConnection = (native) => native;' >"$sources/rtc_adapter.js"
+    sed -i -E 's/\bisNode (\?|&&)/false \1/' "$sources"/*.js
+    omitted=
     set -- --define:process=undefined
 fi
+internal=$(sed "$omitted; /^#/d" "${0%/*}/internal_names.txt" | xargs | tr ' ' '|')
 "$esbuild" "$sources/bundle.js" --bundle --format=esm --minify --log-level=warning "$@" \
-    >"$output.new"
+    "--mangle-props=^($internal)\$" >"$output.new"
 # Minifying removes the modules' licence headers.
 sed -i "1i /*! Aurora | $(grep -m 1 ^Copyright NOTICE) | SPDX-License-Identifier: Apache-2.0 */" \
     "$output.new"

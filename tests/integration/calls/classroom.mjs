@@ -144,5 +144,6 @@ async function loseHost() {
   return { reachable, sockets, seconds };
 }
 
-const result = await ({ dead: loseHost, room: fillRoom }[scenario.split('-')[0]] ?? callEachOther)();
+const play = { dead: loseHost, room: fillRoom }[scenario.split('-')[0]] ?? callEachOther;
+const result = await play();
 process.stdout.write(`${JSON.stringify({ ...result, failures })}\n`, () => process.exit());

@@ -110,6 +110,23 @@ def test_only_the_entry_points_are_bundles_and_they_are_small(
         assert is_source == (source.name not in ("aurora.js", "aurora_room.js")), source.name
 
 
+@pytest.mark.extended("needs TypeScript")
+def test_the_bundles_shorten_only_names_that_nobody_else_sees() -> None:
+    def text_of(folder: Path, pattern: str) -> str:
+        text = "".join(file.read_text() for file in folder.glob(pattern))
+        return re.sub(r"(?s)/\*.*?\*/", "", text)
+
+    listed = (releases.ROOT / "node/daemon/app/internal_names.txt").read_text()
+    names = set(re.sub("#.*", "", listed).split())
+    web, python = releases.ROOT / "clients/web", releases.ROOT / "clients/python/aurora_p2p"
+    standard = text_of(Path("/usr/share/nodejs/typescript/lib"), "lib.*.d.ts")
+    assert "createDataChannel" in standard
+    assert not names & set(re.findall(r"\w+", standard + text_of(web, "*.d.ts")))
+    assert not names & set(re.findall(r"'(\w+)'", text_of(web, "*.js")))
+    assert not names & set(re.findall(r'"(\w+)"', text_of(python, "*.py"))), "fields of messages"
+    assert names <= set(re.findall(r"\w+", text_of(web, "*.js"))), "names that are out of date"
+
+
 @pytest.mark.extended("needs Node.js")
 def test_a_recent_esbuild_also_gives_a_small_bundle_for_safari_15(tmp_path: Path) -> None:
     npm.install(npm.SHARED, npm.PACKAGES.parent)
