@@ -8,7 +8,7 @@ import { DEADLINE_MS, Nodes } from './nodes.js';
 import { whenPageIsCached } from './page.js';
 import { TIMEOUT_MS, request } from './request.js';
 import { Rooms, parseRoomOptions } from './rooms.js';
-import { adaptConnection } from './rtc_adapter.js';
+import { openConnection } from './rtc_adapter.js';
 import { Subscriptions } from './subscriptions.js';
 import { stopIdleWorker, systemTimers, whenOnline } from './timers.js';
 
@@ -29,8 +29,7 @@ export async function joinRoom(site, name, given) {
   const subscriptions = new Subscriptions(nodes);
   const rooms = new Rooms(subscriptions, {
     timers: systemTimers,
-    createConnection: (configuration) => (Connection
-      ? adaptConnection(new Connection(configuration)) : new RTCPeerConnection(configuration)),
+    createConnection: (configuration) => openConnection(Connection, configuration),
     fetchServers: () => subscriptions.request('ice', {}),
     onResult: (result) => reportCall(nodes.ofGroups, result),
   });

@@ -14,7 +14,7 @@ import { inOrder, withProtection } from './protection.js';
 import { checkNames } from './query.js';
 import { Receiver } from './receiving.js';
 import { Rooms, parseRoomOptions } from './rooms.js';
-import { adaptConnection } from './rtc_adapter.js';
+import { openConnection } from './rtc_adapter.js';
 import { publicKeyOf, signSignal, verifySignal } from './signatures.js';
 import { clearTimer, msOf, onAbort, setTimer, systemTimers, whenOnline, within }
   from './timers.js';
@@ -37,9 +37,7 @@ export class DiscoveryClient extends Working {
   /** @type {import('./calls.js').Platform} */
   #platform = {
     timers: systemTimers,
-    createConnection: (configuration) => (this.#Connection
-      ? adaptConnection(new this.#Connection(configuration))
-      : new RTCPeerConnection(configuration)),
+    createConnection: (configuration) => openConnection(this.#Connection, configuration),
     fetchServers: () => this.#fetchIceServers(),
     onResult: (result) =>
       this.#reportsCalls && reportCall(this.socket ?? this.nodes.ofGroups, result),

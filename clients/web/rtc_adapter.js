@@ -12,6 +12,8 @@ const CONNECTION_EVENTS = ['negotiationneeded', 'icecandidate', 'datachannel', '
                            'icegatheringstatechange', 'signalingstatechange'];
 const EVENT_FIELDS =
   ['data', 'error', 'candidate', 'channel', 'track', 'streams', 'receiver', 'transceiver'];
+/* These identify node-datachannel, @roamhq/wrtc and werift. */
+const PACKAGE_MEMBERS = ['ext_maxDataChannelId', '_pc', 'onIceCandidate'];
 /* The library buffers up to 1 MiB for each channel, so this allows for 200 MB per second. */
 const BUFFER_POLL_MS = 5;
 
@@ -92,8 +94,8 @@ function adaptChannel(native) {
 }
 
 /** @param {any} native a new connection @returns {RTCPeerConnection} */
-export function adaptConnection(native) {
-  const isNodeDatachannel = 'ext_maxDataChannelId' in native;
+function adaptConnection(native) {
+  const isNodeDatachannel = PACKAGE_MEMBERS[0] in native;
   let earlyId = -1;
   const connection = standIn(native, CONNECTION_EVENTS, (event) => {
     event.channel &&= adaptChannel(event.channel);
@@ -118,4 +120,13 @@ export function adaptConnection(native) {
     },
   });
   return connection;
+}
+
+/** A program may also have made a package's class the global one.
+ * @param {any} Given the option `RTCPeerConnection` @param {RTCConfiguration} configuration
+ * @returns {RTCPeerConnection} */
+export function openConnection(Given, configuration) {
+  const native = new (Given ?? RTCPeerConnection)(configuration);
+  const isPackage = Given ?? (isNode && PACKAGE_MEMBERS.some((name) => name in native));
+  return isPackage ? adaptConnection(native) : native;
 }

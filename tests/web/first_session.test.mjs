@@ -180,6 +180,22 @@ for (const isCaller of [true, false])
     assert(texts.length >= 8 && texts.every(Boolean));
   });
 
+testWorld('candidates that have waited for the answer then leave together', async (scene) => {
+  const { world, add, call } = scene, caller = add('home', { interfaceCount: 3 });
+  await call(caller, add('home', {}, { admit: () => caller.page.respond(500, true) }));
+  assert.deepEqual(candidateSignals(world, caller).map(({ signal }) => candidatesOf(signal).length),
+                   [1, 7]);
+});
+
+testWorld('the first reflexive candidate of an ICE restart does not wait either', async (scene) => {
+  const { world, add, call, advance } = scene, caller = add('home');
+  const { connection } = (await call(caller, add('home'))).channel;
+  caller.page.calls.onNetworkChange();
+  await advance(1000);
+  const [text, foundAt] = [...connection.foundAt].findLast(([one]) => one.includes('srflx'));
+  assert.equal(world.sent.find(({ signal }) => JSON.stringify(signal).includes(text)).at, foundAt);
+});
+
 testWorld('a callee keeps the candidates, and sends nothing, until admit agrees', async (scene) => {
   const { world, add, advance } = scene, caller = add('symmetric');
   let agree;

@@ -43,7 +43,8 @@ else
     echo 'export const NodeWebSocket = null;' >"$sources/websocket.js"
     echo 'export const TokenFile = null;' >"$sources/access_token.js"
     echo 'export const dispatcherFor = null;' >"$sources/addresses.js"
-    echo 'export const adaptConnection = (native) => native;' >"$sources/rtc_adapter.js"
+    echo 'export const openConnection = (Given = RTCPeerConnection, given) => new Given(given);' \
+        >"$sources/rtc_adapter.js"
     sed -i -E 's/\bisNode (\?|&&)/false \1/' "$sources"/*.js
     omitted=
     set -- --define:process=undefined

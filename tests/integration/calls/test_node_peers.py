@@ -144,6 +144,12 @@ def test_program_calls(stage: Stage, package: str, other: str) -> None:
     assert seen == RESULTS["callee"]
 
 
+@pytest.mark.parametrize("package", [WRTC, *map(in_release_check, OTHERS)])
+def test_global_class_works_too(stage: Stage, package: str) -> None:
+    stage.start("chromium", "callee")
+    stage.play(caller=f"global:{package}")
+
+
 @pytest.mark.parametrize("package, other", PAIRS)
 def test_program_answers(stage: Stage, package: str, other: str) -> None:
     stage.play(callee=package, caller=other)
