@@ -4,7 +4,8 @@
 # Usage: bash main.bash BIN ACTION [OPTION=VALUE]... -- [ARGUMENT]...
 #
 # tools/commands/public.c parses the command line, and has the help. BIN is the programs' folder.
-# The installer and the Debian package run the further action `upgrade`.
+# The installer and the Debian package run the further action `upgrade`, and the timer runs
+# `sample`.
 set -euo pipefail
 shopt -s inherit_errexit
 shopt -u patsub_replacement 2>/dev/null || true
@@ -30,6 +31,7 @@ source "$HERE/updates.bash"
 source "$HERE/certificate.bash"
 source "$HERE/token.bash"
 source "$HERE/check.bash"
+source "$HERE/traffic.bash"
 source "$HERE/invitation.bash"
 
 warn() { printf 'aurora public: %s\n' "$*" >&2; }
@@ -91,12 +93,21 @@ set_up() {
     settings_save_permissions
     edge_follow_update
     relay_follow_update
+    traffic_sample
     systemctl -q enable --now aurora-public.timer
     print_summary
     host_firewall_warn
     [[ ! $behind_proxy ]] || print_proxy_instructions
     check_site || exit 8
     printf '\nhttps://%s\n' "$name"
+}
+
+check() {
+    local status=0
+    host_firewall_warn
+    check_site || status=8
+    (traffic_report) || true
+    return "$status"
 }
 
 # Runs a step that ends at its first error. After `||`, Bash would ignore errors inside it.
@@ -143,7 +154,7 @@ take_down() {
     servers_remove
     token_revoke
     node_restore
-    rm -rf "$CONFIG" "$STATE"/{edge.map,token,token.for,site-addresses,applied-*}
+    rm -rf "$CONFIG" "$STATE"/{edge.map,token,token.for,site-addresses,applied-*} "$TRAFFIC_SAMPLES"
     echo "This host is not public."
     [[ ! -d $STATE ]] || echo "Debian's packages are kept, as are the secrets in $STATE."
     packages_print_masks
@@ -171,10 +182,8 @@ settings_take "${options[@]}"
 case $action in
 up) set_up ;;
 upgrade) upgrade ;;
-check)
-    host_firewall_warn
-    check_site || exit 8
-    ;;
+check) check ;;
+sample) traffic_sample ;;
 renew) renew ;;
 invite) invitation_print "$1" ;;
 join) invitation_accept "$1" "$2" ;;
