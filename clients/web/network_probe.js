@@ -4,7 +4,7 @@ import { isRelayed } from './call_reports.js';
 import { NamedTimers } from './timers.js';
 
 /* How long the other STUN servers may take after the first, and how long the probe listens. */
-const OTHERS_MS = 10;
+const OTHERS_MS = 5;
 const LISTEN_MS = 5000;
 const RESULT_MS = 300000;
 /* A connection holds up to five allocations, and those of an address share a quota. */

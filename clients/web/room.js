@@ -277,8 +277,13 @@ export class Room extends Emitter {
       delayMs = this.#retryMs(this.#helloFailureCount++);
       if (!isNodeFault(error)) throw error;
     } finally {
-      this.#timers.set('hello', delayMs, () => this.greet().catch(() => {}));
+      this.greetAfter(delayMs);
     }
+  }
+
+  /** @param {number} ms @internal */
+  greetAfter(ms) {
+    this.#timers.set('hello', ms, () => this.greet().catch(() => {}));
   }
 
   /** @param {any} message @param {string} group the room's, or our inbox @internal */
@@ -509,15 +514,15 @@ export class Room extends Emitter {
 
   /* --- Events of the client ------------------------------------------------------------------ */
 
-  /** @internal */
-  onSocketOpen() {
+  /** Calls are about to begin. @internal */
+  prepare() {
     this.#calls.prepare();
   }
 
   /** The member's subscriptions may have lost messages. @internal */
   onMissed() {
     this.#calls.onTransportReady();
-    this.#timers.set('hello', 0, () => this.greet().catch(() => {}));
+    this.greetAfter(0);
   }
 
   /** @internal */

@@ -8,11 +8,14 @@ import { whenPageIsUnloaded } from './page.js';
 import { checkNames, metadataText } from './query.js';
 import { METADATA_MAX_BYTES, Room } from './room.js';
 import { createCipher } from './room_cipher.js';
-import { pause } from './timers.js';
+import { isPage, pause } from './timers.js';
 import { maxBytesOf } from './transfer_receiver.js';
 
 const GROUP_PREFIX = 'aurora-room-';
 const MEMBER_ID_BYTES = 8;
+/* The first hello does not wait until all nodes know the subscriptions, so it may miss a member
+ * that joins at the same time. By the time of the second, most members have a channel. */
+const SECOND_HELLO_MS = 1000;
 /* An older node's refusal does not mention rooms. */
 const REFUSAL_ADVICE =
   '; rooms need a token that allows them, and Aurora 1.10.0 or later on every node';
@@ -88,16 +91,24 @@ export class Rooms {
       },
       onEnd,
     }, this.#platform, { ...options, cipher });
+    /* A page's first connection is slow to create, which should happen while the WebSocket opens. */
+    if (isPage) this.#platform.timers.defer(() => this.#warmUp());
     const forgetPage = whenPageIsUnloaded((isLast) => room.onPageUnloaded(isLast));
     try {
       /* The inbox comes first, because replies to a hello go there. */
-      await this.#subscribe([inbox, group], room);
-      await room.greet();
+      await this.#enter([inbox, group], room);
+      room.greetAfter(SECOND_HELLO_MS);
     } catch (error) {
       room.leave();
       throw error;
     }
     return room;
+  }
+
+  #warmUp() {
+    try {
+      this.#platform.createConnection({}).close();
+    } catch { /* the first call reports this */ }
   }
 
   /** Passes a group's message to our own members. @param {string} group @param {unknown} data
@@ -118,18 +129,20 @@ export class Rooms {
     return count + this.#deliver(group, data);
   }
 
-  /** Retries until the client's deadline, because a page may load while its node restarts.
+  /** Subscribes and greets. Retries until the client's deadline, because a page may load while its
+   * node restarts.
    * @param {string[]} groups @param {Room} room */
-  async #subscribe(groups, room) {
+  async #enter(groups, room) {
     const { nodes } = this.#client, until = Date.now() + nodes.options.deadlineMs;
     for (const group of groups)
       this.#subscribers.set(group, (this.#subscribers.get(group) ?? new Set()).add(room));
     for (let failureCount = 1; ; failureCount++)
       try {
         await this.#client.connect();
-        room.onSocketOpen();
-        return await Promise.all(groups.map((group) =>
-          this.#client.join(group, ({ data }) => this.#deliver(group, data))));
+        room.prepare();
+        const joined = groups.map((group) =>
+          this.#client.join(group, ({ data }) => this.#deliver(group, data)));
+        return await Promise.all([...joined, room.greet()]);
       } catch (error) {
         const delayMs = nodes.retryMs(failureCount);
         if (!isNodeFault(error) || Date.now() + delayMs > until) throw error;
