@@ -106,7 +106,6 @@ const sessionKey = (peerId, session, description) =>
   JSON.stringify([peerId, session, summarize(description).connectionId]);
 
 export class Calls {
-  requestQueue = new RequestQueue();
   /** Each peer's calls, the oldest first. @type {Map<string, Call[]>} */
   #calls = new Map();
   /** Incoming calls without an open channel. @type {Map<Call, NamedTimers>} */
@@ -139,6 +138,7 @@ export class Calls {
    */
   constructor(options) {
     const servers = new IceServers({ ...options, fetchServers: options.transport.fetchServers });
+    this.requestQueue = new RequestQueue(options.timers);
     this.#environment = { ...options, servers, requestQueue: this.requestQueue };
   }
 

@@ -8,6 +8,9 @@ import { maxBytesOf } from './transfer_receiver.js';
 const QUEUE = 64;
 /* A full queue of the largest requests would otherwise need 16 GiB. */
 const HELD_BYTES_MAX = 1 << 30;
+/* A slower handler may have blocked the event loop. The next one then waits for a turn of the loop,
+ * or a full queue would hold up all heartbeats and cancellations. */
+const SLOW_MS = 10;
 
 /** @typedef {import('./aurora.js').RequestHandler} Handler */
 
@@ -22,6 +25,12 @@ export class RequestQueue {
   #runningCount = 0;
   /** What starts each waiting request, in order. @type {Set<(result: void) => void>} */
   #waiting = new Set();
+  #timers;
+
+  /** @param {typeof import('./timers.js').systemTimers} timers */
+  constructor(timers) {
+    this.#timers = timers;
+  }
 
   /** @param {Handler} handler @param {import('./aurora.js').HandlerOptions} options */
   setHandler(handler, options = {}) {
@@ -66,10 +75,13 @@ export class RequestQueue {
       onAbort(signal, () => this.#waiting.delete(resolve) && reject(signal.reason));
       this.#startWaiting();
     });
-    return task(/** @type {Handler} */ (this.handler)).finally(() => {
+    const { now, defer } = this.#timers, startedAt = now();
+    const finish = () => {
       this.#runningCount--;
       this.#startWaiting();
-    });
+    };
+    return task(/** @type {Handler} */ (this.handler))
+      .finally(() => (now() - startedAt > SLOW_MS ? defer(finish) : finish()));
   }
 
   #startWaiting() {

@@ -159,7 +159,8 @@ export class Requests {
       this.#replying = sending.catch(() => {});
       await sending;
     } catch (error) {
-      const message = String(error?.message ?? error).slice(0, MESSAGE_MAX_CHARS);
+      const message = String(typeof error === 'object' ? error?.message : error)
+        .slice(0, MESSAGE_MAX_CHARS);
       if (!signal.aborted) link.send({ type: 'error', id, code: 'failed', message });
     } finally {
       this.#served.delete(id);

@@ -101,6 +101,28 @@ testScene('a failure has a message, and its stack stays with the worker', async 
   assert(frames.some((text) => text.includes('bad shape')) && !frames.join().includes('.mjs'));
 });
 
+testScene('a handler may throw anything', async ({ anna, handle, advance }) => {
+  const thrown = ['text', null, Object.create(null), Symbol('symbol')];
+  handle(({ data }) => { throw thrown[data]; });
+  const results = thrown.map((_, index) => request(anna, index));
+  await advance(3000);
+  assert.deepEqual(codesOf(results), thrown.map(() => 'failed'));
+  assert.equal(results[0].error.message, 'worker: text');
+});
+
+testScene('the event loop gets a turn between handlers that block it', async (scene) => {
+  const { world, worker, anna, handle, advance } = scene, order = [];
+  handle(async ({ data }) => {
+    if (data === 0) return worker.page.respond(2000);
+    order.push('handler');
+    worker.page.post(0, () => order.push('task'));
+    world.clock.now += 50;
+  });
+  for (const data of [0, 1, 2]) request(anna, data);
+  await advance(5000);
+  assert.deepEqual(order, ['handler', 'task', 'handler', 'task']);
+});
+
 testScene('an older client gives its own error', async ({ anna, advance }) => {
   const result = request(anna, 1);
   await advance(0);

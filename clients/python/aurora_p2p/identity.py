@@ -235,11 +235,13 @@ def _read_seed(path: pathlib.Path) -> bytes:
 # --- Signing registrations ---
 
 
-def json_text(field: str, value: Any) -> str:
+def json_text(field: str, value: Any, default: Any = None) -> str:
     """Returns a value as JSON without spaces. Raises AuroraArgumentError if JSON or UTF-8 cannot
     represent it."""
     try:
-        text = json.dumps(value, separators=(",", ":"), ensure_ascii=False, allow_nan=False)
+        text = json.dumps(
+            value, separators=(",", ":"), ensure_ascii=False, allow_nan=False, default=default
+        )
         text.encode("utf-8")
         return text
     except (TypeError, ValueError, RecursionError) as error:

@@ -26,13 +26,20 @@ class Payload(NamedTuple):
         return len(self.view) > SMALL_MAX_BYTES
 
 
+def _plain(value: Any) -> Any:
+    """Converts NumPy's numbers and arrays within JSON, such as a classifier's label and score."""
+    if hasattr(value, "shape") and hasattr(value, "tolist") and not isinstance(value, memoryview):
+        return value.tolist()
+    raise TypeError(f"Object of type {type(value).__name__} is not JSON serializable")
+
+
 def encode_payload(data: Any, description: Any = None) -> Payload:
     """Raises AuroraArgumentError."""
     description = copy_description(description)
     if getattr(data, "shape", None) == () and hasattr(data, "item"):
         data = data.item()  # NumPy's numbers are also buffers, and would arrive as bytes
     if isinstance(data, JSON_TYPES):
-        return Payload(memoryview(json_text("data", data).encode()), True, description)
+        return Payload(memoryview(json_text("data", data, _plain).encode()), True, description)
     try:
         memoryview(data).release()
     except (TypeError, ValueError, BufferError):

@@ -11,6 +11,7 @@ import collections
 import functools
 import inspect
 import math
+import time
 from dataclasses import dataclass
 from typing import Any, Callable
 
@@ -26,6 +27,9 @@ from .transfer_receiver import check_max_bytes
 QUEUE = 64
 HELD_MAX_BYTES = 1024 * 1024 * 1024  # otherwise, a full queue of large requests could take 16 GiB
 MESSAGE_MAX = 1000  # characters of an exception's message
+# A slower coroutine may have blocked the event loop. The next one then waits for a share of its
+# time, or a full queue would hold up all calls and cancellations.
+SLOW_S, PAUSE_SHARE, PAUSE_MAX_S = 0.05, 0.02, 0.05
 
 
 @dataclass(frozen=True)
@@ -148,12 +152,12 @@ class RequestHandler:
             spawn(self._run(incoming), self._tasks)
 
     async def _run(self, incoming: Incoming) -> None:
+        started_at, is_coroutine = time.monotonic(), inspect.iscoroutinefunction(self.function)
         try:
             outcome = None if incoming.is_cancelled else await self._handle(incoming)
         except Exception as error:  # such as the system's refusal to start a thread
             outcome = _failure(incoming, error)
         incoming.is_running, incoming.task = False, None
-        self._running_count -= 1
         if isinstance(outcome, _Failure) and not incoming.is_cancelled:
             incoming.send_error("failed", outcome.message)
         elif isinstance(outcome, Payload) and not incoming.is_cancelled:
@@ -164,6 +168,9 @@ class RequestHandler:
             self._finish(incoming)
         else:
             incoming.task.add_done_callback(functools.partial(self._reply_ended, incoming))
+        if is_coroutine and (elapsed_s := time.monotonic() - started_at) > SLOW_S:
+            await asyncio.sleep(min(elapsed_s * PAUSE_SHARE, PAUSE_MAX_S))
+        self._running_count -= 1
         self._start_waiting()
 
     def _reply_ended(self, incoming: Incoming, sending: asyncio.Task[None]) -> None:

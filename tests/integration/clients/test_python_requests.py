@@ -566,3 +566,20 @@ async def test_blocked_loop_is_reported_once_and_only_during_a_call(cluster, cap
         await channel.client.connect("worker")
         await until(lambda: watch._timer)
         assert len(warnings()) == 3
+
+
+async def test_the_loop_runs_between_coroutines_that_block_it(cluster, monkeypatch):
+    monkeypatch.setattr(request_handler, "SLOW_S", 0)
+    monkeypatch.setattr(request_handler, "PAUSE_SHARE", 1e9)
+    order, loop = [], asyncio.get_running_loop()
+
+    async def handler(request):
+        if request.data == 0:
+            await until(lambda: len(worker._handler._waiting) == 2)
+        else:
+            order.append("handler")
+            loop.call_later(0.01, order.append, "timer")
+
+    async with calling(cluster, handler) as (worker, channel):
+        await asyncio.gather(*(channel.request(number) for number in range(3)))
+        assert order[:3] == ["handler", "timer", "handler"]

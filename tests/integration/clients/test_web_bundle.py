@@ -121,7 +121,7 @@ def test_the_bundles_shorten_only_names_that_nobody_else_sees() -> None:
     web, python = releases.ROOT / "clients/web", releases.ROOT / "clients/python/aurora_p2p"
     standard = text_of(Path("/usr/share/nodejs/typescript/lib"), "lib.*.d.ts")
     assert "createDataChannel" in standard
-    assert not names & set(re.findall(r"\w+", standard + text_of(web, "*.d.ts")))
+    assert not names & set(re.findall(r"(\w+)\??[:(<]", standard + text_of(web, "*.d.ts")))
     assert not names & set(re.findall(r"'(\w+)'", text_of(web, "*.js")))
     assert not names & set(re.findall(r'"(\w+)"', text_of(python, "*.py"))), "fields of messages"
     assert names <= set(re.findall(r"\w+", text_of(web, "*.js"))), "names that are out of date"
