@@ -87,7 +87,7 @@ class Crowd:
         return self.generators[-1]
 
     def grow(self, pages: int) -> bool:
-        """Adds pages that only register, and returns whether all pages are registered."""
+        """Adds pages that call nobody, and returns whether all pages are registered."""
         count = math.ceil(pages / SLOTS_PER_PROCESS)
         for index in range(count):
             generator = self.launch((pages + index) // count)

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 /* calls.c - a page's calls, with the rules of negotiation.js for repeating their messages
  *
- * Every call that gets an answer finds a direct path. An audit is a call with only one message. */
+ * Every call that gets an answer finds a direct path, even if a candidate is still missing. No STUN
+ * request is sent, so no call waits for network_probe.js. An audit is a call with only one message.
+ */
 #include "tests/bench/pages/page.h"
 
 #include <math.h>
@@ -11,6 +13,7 @@
 #define CONNECTING_MS 35
 
 enum call_state { AWAITING_SERVERS, GATHERING, SIGNALLING, CONNECTING, ESTABLISHED };
+enum candidate_state { CANDIDATE_NOT_DUE, CANDIDATE_SENT, CANDIDATE_FAILED };
 
 struct call {
     LIST_ENTRY(call) link;
@@ -19,8 +22,9 @@ struct call {
     enum call_state state;
     struct timer step, deadline;
     double began_at_ms;
-    unsigned message_id, deliveries, failures;
+    unsigned message_id, candidate_id, deliveries, failures;
     int last_status;
+    enum candidate_state candidate;
 };
 
 static unsigned last_session;
@@ -78,11 +82,26 @@ static void on_deadline(void *call)
     fail(call, 0);
 }
 
+static void repeat_after(struct call *call, double first_ms, unsigned count)
+{
+    double delay_ms = fmin(first_ms * pow(BACKOFF_FACTOR, count), BACKOFF_MAX_MS);
+    timer_set(&call->step, delay_ms * (0.75 + drand48() / 2));
+}
+
+/* Until the call is established, its candidate is repeated with its description instead. */
+static void retry_candidate_if_failed(struct call *call)
+{
+    if (call->state == ESTABLISHED && call->candidate == CANDIDATE_FAILED &&
+        !page_has_left(call->signal.other_page))
+        repeat_after(call, RETRY_MS, call->failures++);
+}
+
 static void establish(struct call *call)
 {
     call->state = ESTABLISHED;
     timer_clear(&call->step);
     timer_clear(&call->deadline);
+    retry_candidate_if_failed(call);
     if (is_caller(call))
         report_outcome(call, "ok");
     if (is_caller(call) && may_report(call->page))
@@ -93,7 +112,18 @@ static void establish(struct call *call)
         destroy(call);
 }
 
-/* Without a WebSocket, the message waits for calls_on_registered(). */
+static void transmit_candidate(struct call *call)
+{
+    timer_clear(&call->step);
+    if (!call->page->websocket.is_registered)
+        return;
+    call->candidate = CANDIDATE_SENT;
+    call->candidate_id =
+        signal_send(call->page, (struct signal){SIGNAL_CANDIDATE, call->signal.other_page,
+                                                call->signal.session});
+}
+
+/* Without a WebSocket, the messages wait for calls_on_registered(). */
 static void transmit(struct call *call)
 {
     call->state = SIGNALLING;
@@ -101,6 +131,8 @@ static void transmit(struct call *call)
     if (!call->page->websocket.is_registered)
         return;
     call->message_id = signal_send(call->page, call->signal);
+    if (!settings.is_peerjs && call->signal.kind != SIGNAL_AUDIT)
+        transmit_candidate(call);
     if (settings.is_peerjs && !is_caller(call))
         timer_set(&call->deadline, 0);
 }
@@ -114,10 +146,10 @@ static void gather(struct call *call)
 static void on_step(void *owner)
 {
     struct call *call = owner;
-    if (call->state == AWAITING_SERVERS)
-        gather(call);
-    else if (call->state == CONNECTING)
+    if (call->state == CONNECTING)
         establish(call);
+    else if (call->state == ESTABLISHED)
+        transmit_candidate(call);
     else
         transmit(call);
 }
@@ -134,14 +166,13 @@ static void create(struct page *page, struct signal signal)
     };
     LIST_INSERT_HEAD(&page->calls, call, link);
     timer_set(&call->deadline, CALL_TIMEOUT_MS);
+    bool needs_servers = !settings.is_peerjs && signal.kind != SIGNAL_AUDIT;
     bool is_fresh = page->has_ice_servers && now_ms - page->ice_fetched_at_ms < FRESH_MS;
-    if (is_fresh || settings.is_peerjs || signal.kind == SIGNAL_AUDIT) {
+    /* A site's list has relays that outlast any benchmark, so a call waits only for the first. */
+    if (!needs_servers || page->has_ice_servers)
         gather(call);
-        return;
-    }
-    if (page->has_ice_servers)
-        timer_set(&call->step, REFRESH_MS);
-    websocket_request_ice(page);
+    if (needs_servers && !is_fresh)
+        websocket_request_ice(page);
 }
 
 void calls_start(struct page *page, unsigned callee)
@@ -174,13 +205,10 @@ void calls_on_registered(struct page *page)
         if (call->state == SIGNALLING) {
             call->deliveries = call->failures = 0;
             transmit(call);
+        } else if (call->state == ESTABLISHED && call->candidate != CANDIDATE_NOT_DUE) {
+            call->failures = 0;
+            transmit_candidate(call);
         }
-}
-
-static void repeat_after(struct call *call, double first_ms, unsigned count)
-{
-    double delay_ms = fmin(first_ms * pow(BACKOFF_FACTOR, count), BACKOFF_MAX_MS);
-    timer_set(&call->step, delay_ms * (0.75 + drand48() / 2));
 }
 
 /* An offer is repeated until it is answered, and any message until it is delivered. A refusal ends
@@ -201,12 +229,24 @@ static void on_receipt(struct call *call, int status)
         repeat_after(call, REPEAT_MS, call->deliveries++);
 }
 
+/* A candidate's failure never ends the call. */
+static void on_candidate_receipt(struct call *call, int status)
+{
+    if (status != 200 && !page_has_left(call->signal.other_page))
+        report_problem("message", status);
+    call->candidate = status == 200 ? CANDIDATE_NOT_DUE : CANDIDATE_FAILED;
+    retry_candidate_if_failed(call);
+}
+
 void calls_on_receipt(struct page *page, unsigned id, int status)
 {
     struct call *call;
     LIST_FOREACH(call, &page->calls, link)
         if (call->state == SIGNALLING && call->message_id == id) {
             on_receipt(call, status);
+            return;
+        } else if (call->candidate == CANDIDATE_SENT && call->candidate_id == id) {
+            on_candidate_receipt(call, status);
             return;
         }
 }

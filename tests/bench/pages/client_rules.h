@@ -23,9 +23,8 @@
     X("life.js", URGENT_MS, 1000) \
     X("life.js", URGENT_PERIOD_MS, 15000) \
     X("request.js", TIMEOUT_MS, 5000) \
-    X("finding.js", DEADLINE_MS, 15000) \
+    X("nodes.js", DEADLINE_MS, 15000) \
     X("ice_servers.js", FRESH_MS, 10000) \
-    X("ice_servers.js", REFRESH_MS, 500) \
     X("negotiation.js", REPEAT_MS, 2000) \
     X("negotiation.js", RETRY_MS, 500) \
     X("negotiation.js", BACKOFF_MAX_MS, 15000) \

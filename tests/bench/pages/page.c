@@ -134,6 +134,8 @@ void page_on_registered(struct page *page)
                (page->loaded_at_ms - page->opened_at_ms) / 1000);
     }
     calls_on_registered(page);
+    if (!page->was_registered && !settings.is_peerjs) /* every page accepts calls */
+        websocket_request_ice(page);
     if (page->greets && (!page->was_registered || LIST_EMPTY(&page->calls)))
         greet(page);
     page->was_registered = true;

@@ -173,6 +173,7 @@ void calls_destroy(struct page *page);
 enum signal_kind {
     SIGNAL_OFFER,
     SIGNAL_ANSWER,
+    SIGNAL_CANDIDATE,
     SIGNAL_AUDIT,
     SIGNAL_CANCEL,
     SIGNAL_END,

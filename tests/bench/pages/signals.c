@@ -2,13 +2,15 @@
 /* signals.c - the signalling messages of Aurora's client and of PeerJS
  *
  * The descriptions have the form that Chromium gives them for a data channel, with one network
- * interface and a STUN server. Aurora's client puts the two candidates into the description, and
- * PeerJS sends each in a message of its own. */
+ * interface and a STUN server. Aurora's client puts the host candidate into the description, and
+ * sends the reflexive one in a message of its own. PeerJS has such a message for each. */
 #include "tests/bench/pages/page.h"
 
 #include <string.h>
 
-#define COMPRESSION ",\"compression\":\"deflate\""
+#define ANNOUNCEMENT                \
+    ",\"compression\":\"deflate\"," \
+    "\"features\":[\"messages\",\"streams\",\"requests\",\"candidates\"]"
 
 #define EOL "\\r\\n"
 #define HOST_CANDIDATE                                                                        \
@@ -26,10 +28,10 @@
     "a=fingerprint:sha-256 35:88:B0:57:28:CE:66:C5:CF:54:7A:FC:C6:66:7C:79:"                    \
     "8D:00:E4:13:A9:D6:DA:B4:BF:61:C8:1B:D5:E2:A0:1A" EOL "a=setup:" role EOL "a=mid:0" EOL     \
     "a=sctp-port:5000" EOL "a=max-message-size:262144" EOL
-#define CANDIDATE_LINES    "a=" HOST_CANDIDATE COST EOL "a=" REFLEXIVE_CANDIDATE COST EOL
+#define HOST_LINE          "a=" HOST_CANDIDATE COST EOL
 #define OFFER(candidates)  "{\"type\":\"offer\",\"sdp\":\"" SDP(candidates, "actpass") "\"}"
 #define ANSWER(candidates) "{\"type\":\"answer\",\"sdp\":\"" SDP(candidates, "active") "\"}"
-#define PEERJS_CANDIDATE(text)                                                       \
+#define CANDIDATE_FIELD(text)                                                        \
     "\"candidate\":{\"candidate\":\"" text " ufrag eWKn" COST "\",\"sdpMid\":\"0\"," \
     "\"sdpMLineIndex\":0,\"usernameFragment\":\"eWKn\"}"
 #define AUDIT "\"audit\":true"
@@ -56,17 +58,18 @@ static void send_as_peerjs(struct page *page, struct signal signal)
     else if (signal.kind == SIGNAL_ANSWER)
         send_peerjs(page, signal, "ANSWER", "\"sdp\":" ANSWER(""));
     if (signal.kind == SIGNAL_OFFER || signal.kind == SIGNAL_ANSWER) {
-        send_peerjs(page, signal, "CANDIDATE", PEERJS_CANDIDATE(HOST_CANDIDATE));
-        send_peerjs(page, signal, "CANDIDATE", PEERJS_CANDIDATE(REFLEXIVE_CANDIDATE));
+        send_peerjs(page, signal, "CANDIDATE", CANDIDATE_FIELD(HOST_CANDIDATE));
+        send_peerjs(page, signal, "CANDIDATE", CANDIDATE_FIELD(REFLEXIVE_CANDIDATE));
     }
 }
 
 unsigned signal_send(struct page *page, struct signal signal)
 {
     static const char *const fields[] = {
-        [SIGNAL_OFFER] = ("\"description\":" OFFER(
-            CANDIDATE_LINES) ",\"round\":1,\"relays\":\"none\"" COMPRESSION),
-        [SIGNAL_ANSWER] = ("\"description\":" ANSWER(CANDIDATE_LINES) ",\"round\":1" COMPRESSION),
+        [SIGNAL_OFFER] =
+            ("\"description\":" OFFER(HOST_LINE) ",\"round\":1,\"relays\":\"none\"" ANNOUNCEMENT),
+        [SIGNAL_ANSWER] = ("\"description\":" ANSWER(HOST_LINE) ",\"round\":1" ANNOUNCEMENT),
+        [SIGNAL_CANDIDATE] = (CANDIDATE_FIELD(REFLEXIVE_CANDIDATE)),
         [SIGNAL_AUDIT] = AUDIT,
         [SIGNAL_CANCEL] = "\"end\":\"closed\"",
         [SIGNAL_END] = "\"end\":\"unknown session\"",

@@ -45,8 +45,9 @@ INTERVAL_TOLERANCE = 0.15
 REPEAT_MIN_S = 1.0
 RUNS_MAX = 3
 CROWD = 251
+HEARTBEATS = ("heartbeat", "keepalive")
 PEER_ID = r"visitor-[\da-f-]{36}"
-VARYING_FIELDS = {"peer_id", "lease_token", "id", "to", "session", "sdp", "connect_ms"}
+VARYING_FIELDS = {"peer_id", "lease_token", "id", "to", "session", "usernameFragment", "connect_ms"}
 # Shows the pages that the file `pages` lists, each in a frame.
 FRAMES = """<!doctype html><body><script type="module">
 const frames = new Map();
@@ -66,6 +67,33 @@ const set = setTimeout;
 window.setTimeout = (run, ms, ...more) => set(run, %s.includes(ms) ? 25000 : ms, ...more);
 window.Worker = undefined; /* the client has a second clock in one */
 }</script>"""
+# Chromium stops gathering once it has a path, which on one machine can be before its second
+# candidate. So the called page starts the connectivity checks, once both sides have two candidates.
+LATER_CHECKS = r"""<script>
+window.RTCPeerConnection = class extends RTCPeerConnection {
+  #ownCount = 0;
+  #remote = [];
+  constructor(configuration) {
+    super(configuration);
+    this.addEventListener('icecandidate', ({ candidate }) => {
+      if (candidate) this.#ownCount++;
+      this.#check();
+    });
+  }
+  setRemoteDescription({ type, sdp }) {
+    return super.setRemoteDescription({ type, sdp: sdp.replace(/a=(candidate:.*)\r\n/g,
+      (_, candidate) => (this.#remote.push({ candidate, sdpMid: '0' }), '')) });
+  }
+  async addIceCandidate(candidate) {
+    this.#remote.push(candidate);
+    this.#check();
+  }
+  #check() {
+    if (this.remoteDescription?.type === 'offer' && this.#ownCount > 1 && this.#remote.length > 1)
+      for (const candidate of this.#remote.splice(0)) super.addIceCandidate(candidate);
+  }
+};
+</script>"""
 
 Show = Callable[[list[Recorder]], None]
 
@@ -131,7 +159,7 @@ def real_pages(folder: Path) -> Iterator[Show]:
     folder.mkdir()
     (folder / "index.html").write_text(FRAMES)
     timers = [source_constant("negotiation.js", name) for name in ("GATHERING_MS =", "none:")]
-    page = manual.example("public-site-page") + LONGER_TIMERS % timers
+    page = manual.example("public-site-page") + LONGER_TIMERS % timers + LATER_CHECKS
 
     def show(recorders: list[Recorder]) -> None:
         names = [f"{each.server_address[1]}.html" for each in recorders]
@@ -215,9 +243,19 @@ def request_shape(head: str) -> tuple[Any, ...]:
             sorted(header.split(":")[0].lower() for header in headers))
 
 
+def requests_of(page: Recorder) -> list[tuple[Any, ...]]:
+    """A page requests its ICE servers and its sample at once, on two connections, so those two may
+    arrive in either order."""
+    shapes = [*map(request_shape, page.requests)]
+    if [path for _, path, *_ in shapes[2:4]] == ["/discover", "/v1/ice"]:
+        shapes[2:4] = shapes[3], shapes[2]
+    return shapes
+
+
 def message_shape(fields: dict[str, Any]) -> dict[str, Any]:
-    """Replaces the values that differ between runs with their types."""
+    """Replaces the values that differ between runs with their types or numbers of candidates."""
     return {name: message_shape(value) if isinstance(value, dict)
+            else value.count(" typ ") if name in ("sdp", "candidate")
             else type(value).__name__ if name in VARYING_FIELDS else value
             for name, value in fields.items()}
 
@@ -227,7 +265,7 @@ def messages_of(page: Recorder) -> list[Message]:
     kept = []
     last_sent_at: dict[str, float] = {}
     for each in page.messages:
-        if each.is_from_page and each.fields["type"] not in ("heartbeat", "keepalive"):
+        if each.is_from_page and each.fields["type"] not in HEARTBEATS:
             content = json.dumps(each.fields.get("data", each.fields))
             if each.time - last_sent_at.get(content, each.time) < REPEAT_MIN_S:
                 kept.append(each)
@@ -235,11 +273,18 @@ def messages_of(page: Recorder) -> list[Message]:
     return kept + page.sent("heartbeat")[:1] + page.sent("keepalive")[:1]
 
 
+def candidate_types(messages: list[Message]) -> list[str]:
+    """Sorts them, because a host candidate waits for its mDNS name, and a STUN response on the same
+    machine can overtake it. The first is sent in the description."""
+    return sorted(re.findall(r" typ (\w+)", json.dumps([each.fields for each in messages])))
+
+
 def assert_same_traffic(real: Recorder, generated: Recorder) -> None:
-    assert [*map(request_shape, generated.requests)] == [*map(request_shape, real.requests)]
+    assert requests_of(generated) == requests_of(real)
     expected, actual = messages_of(real), messages_of(generated)
     assert ([message_shape(each.fields) for each in actual]
             == [message_shape(each.fields) for each in expected])
+    assert candidate_types(actual) == candidate_types(expected)
     assert [each.size for each in actual] == pytest.approx([each.size for each in expected],
                                                            rel=SIZE_TOLERANCE)
 
@@ -264,6 +309,68 @@ def test_the_generator_sends_what_the_guides_page_sends(tmp_path: Path, keepaliv
             if run == RUNS_MAX:
                 raise
             print(f"run {run}: {error}")
+
+
+class MockNode:
+    """A crowded node's end of one WebSocket."""
+
+    def __init__(self, socket: Any) -> None:
+        self.socket = socket
+
+    async def send(self, **fields: Any) -> None:
+        await self.socket.send(json.dumps(fields, separators=(",", ":")))
+
+    async def offer(self) -> None:
+        await self.send(type="message", **{"from": "visitor-00000000-0000-4000-8000-000000000099"},
+                        data={"rtc": {"session": "7", "description": {"type": "offer"}}})
+
+    async def expect(self, kind: str, status: int | None = 200) -> None:
+        """Receives the next message other than a heartbeat. Responds unless the status is None."""
+        while (message := json.loads(await self.socket.recv()))["type"] in HEARTBEATS:
+            await self.send(type="alive", pages=CROWD)
+        assert kind == message["type"] or kind in message.get("data", {}).get("rtc", {}), message
+        if status == 200:
+            await self.send(type={"register": "registered", "send": "sent", "ice": "ice"}[
+                message["type"]], id=message.get("id"), pages=CROWD)
+        elif status:
+            await self.send(type="error", status=status, of="send", id=message["id"])
+
+
+def test_the_generator_repeats_candidates_and_prepares_only_once() -> None:
+    """The scenario has no failures. These are rules 1 and 4 of negotiation.js."""
+
+    async def converse(sockets: asyncio.Queue[Any]) -> None:
+        node = MockNode(await sockets.get())
+        await node.expect("register")
+        await node.expect("ice")
+        for status in (200, 503):
+            await node.offer()
+            await node.expect("description")
+            await node.expect("candidate", status)
+        await node.expect("candidate", None)
+        await node.socket.close(1012)
+        node = MockNode(await sockets.get())
+        await node.expect("register")
+        await node.expect("candidate")
+        await node.offer()
+        await node.expect("description")
+
+    async def run() -> None:
+        sockets: asyncio.Queue[Any] = asyncio.Queue()
+
+        async def accept(socket: Any) -> None:
+            sockets.put_nowait(socket)
+            await socket.wait_closed()
+
+        async with websockets.serve(accept, "127.0.0.1", 0, compression=None,
+                                    ping_interval=None) as server:
+            address = "%s:%d" % next(iter(server.sockets)).getsockname()
+            with Program(GENERATOR, "--endpoints", address, "--slots", "1",
+                         "--max-keepalive-ms", "10000") as generator:
+                generator.tell("greet 0\nrates 1 0 0")
+                await asyncio.wait_for(converse(sockets), TIMEOUT_S)
+
+    asyncio.run(run())
 
 
 def test_the_generator_has_the_clients_timing_rules() -> None:
