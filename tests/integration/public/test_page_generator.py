@@ -204,7 +204,8 @@ def generated_pages(folder: Path) -> Iterator[Show]:
 def idle_times_s(page: Recorder, keepalive: str) -> list[float]:
     """Returns the time from each response to a heartbeat until the next heartbeat, if nothing else
     arrived. A busy machine can make these longer, but not shorter."""
-    relevant = [each for each in page.messages
+    # A response can be recorded before its request, because each direction has its own thread.
+    relevant = [each for each in sorted(page.messages, key=lambda each: each.time)
                 if not each.is_from_page or each.fields["type"] == keepalive]
     return [after.time - before.time for before, after in zip(relevant, relevant[1:])
             if before.fields["type"] in ("renewed", "alive") and after.fields["type"] == keepalive]
