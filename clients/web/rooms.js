@@ -91,7 +91,7 @@ export class Rooms {
       },
       onEnd,
     }, this.#platform, { ...options, cipher });
-    /* A page's first connection is slow to create, which should happen while the WebSocket opens. */
+    /* A page's first connection is slow to create, so that happens while the WebSocket opens. */
     if (isPage) this.#platform.timers.defer(() => this.#warmUp());
     const forgetPage = whenPageIsUnloaded((isLast) => room.onPageUnloaded(isLast));
     try {
