@@ -78,7 +78,9 @@ async def test_every_message_is_sealed_and_nothing_else_counts(node, quick_keys)
         await two._send(one.member_id, {"metadata": {"n": 3}})
         await until(lambda: one._known[two.member_id].metadata == {"n": 3})
         assert not call.is_ended and not one.failures
-        two._calls._with_peer(one.member_id)[0].fail("refused", "busy")
+        # Ending the other half would also close its connection, which may overtake the message.
+        fingerprint = call._remote_sdp.partition("a=fingerprint:")[2].splitlines()[0].lower()
+        await two._send(one.member_id, {"rtc": {**end, "fingerprint": fingerprint}})
         await until(lambda: call.is_ended)
         assert call.error.code == "refused"
         await one.leave()
