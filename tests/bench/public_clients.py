@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Real JavaScript clients in Node.js, which visit a site over TLS with the guide's options."""
+"""Real JavaScript clients in Node.js, which use TLS and the options of the WebRTC guide's page."""
 
 from __future__ import annotations
 
@@ -23,9 +23,9 @@ CLIENTS = 30
 
 
 def guide_options() -> dict[str, Any]:
-    """Returns the numbers and strings among the options of the guide's page."""
+    """Returns the numbers and strings among the options of the WebRTC guide's page."""
     found = re.search(r"create\(\{(.*?)\}\);", manual.example("public-site-page"), re.S)
-    assert found, "the guide's page no longer calls create()"
+    assert found, "the WebRTC guide's page no longer calls create()"
     pairs = re.findall(r"(\w+): (\d+|'[^']*')", found[1])
     return {name: json.loads(value.replace("'", '"')) for name, value in pairs}
 

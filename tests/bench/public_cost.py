@@ -15,7 +15,7 @@ from public_options import counted, host_counts, number, page_counts
 from public_usage import PROXIES, SERVERS, Usage, memory_bytes
 from table import row
 
-IDLE_S = 28  # over half of the guide's TTL, so that each page's lease is renewed once
+IDLE_S = 28  # over half of a simulated page's TTL, so that each lease is renewed once
 CALLS_PER_S = 150
 CALLING_S = 8
 START_S = 1  # a server that has just started still allocates and frees memory

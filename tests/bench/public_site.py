@@ -20,7 +20,7 @@ from partitions import Network, private_network
 from site_templates import narrow_permissions, node_settings, plain_haproxy, replaced
 
 HOSTS = 3
-SAMPLE = 5  # as on the guide's page
+SAMPLE = 5  # as on the WebRTC guide's page
 VISITORS_MAX = 1 << 20  # of each generator; visitors.c has the same number and states
 IS_REGISTERED, WAS_UNKNOWN = 1, 2
 # Each request takes two of HAProxy's open files, and a process may be limited to 20,000.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* main.c - bench-pages, the load generator that imitates the page of docs/start/public-site.md
+/* main.c - bench-pages, the load generator that imitates the page of docs/develop/webrtc.md
  *
  * settings.c lists the options. Standard input is a pipe or a terminal, with one command a line:
  *

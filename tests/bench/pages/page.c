@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* page.c - what the guide's page does between opening and closing, and the events that show it */
+/* page.c - what the WebRTC guide's page does while it is open, and the events that show it */
 #include "tests/bench/pages/page.h"
 
 #include <err.h>

@@ -195,6 +195,8 @@ def test_every_program_in_the_api_pages_has_a_name_that_is_run() -> None:
     assert [topic for topic in TOPICS if not examples(topic)] == []
     tested = {*examples(*TOPICS), *FRAMEWORKS, *LAUNCHES, *RETRIES, *HELLO_EXAMPLES}
     tested.add("transfer-tensor")  # calls/test_transfers.py runs it
+    tested.add("nodejs-peer")  # calls/test_node_peers.py runs it
+    tested.add("public-site-page")  # test_webrtc_guides_page_connects_two_browsers runs it
     for path, page in manual.pages().items():
         blocks = manual.parse(page)
         if path.stem in TOPICS or any(block.name in tested for block in blocks):
@@ -244,10 +246,18 @@ def test_endless_example_prints_the_documented_lines(
     programs.end(are_endless=True)
 
 
-@pytest.mark.parametrize("readme", ["README.md", "clients/web/README.md"])
-def test_readme_connects_two_browsers(demo: None, programs: Programs, readme: str) -> None:
-    blocks = manual.parse((ROOT / readme).read_text(encoding="utf-8"))
+def test_readme_connects_two_browsers(demo: None, programs: Programs) -> None:
+    """test_example_pages.py checks that the library's README has the same page."""
+    blocks = manual.parse((ROOT / "README.md").read_text(encoding="utf-8"))
     (page,) = [block.text for block in blocks if block.language == "html"]
+    run_html(programs, page, AURORA_TEST_TRACE="1")
+    programs.print_all(["^window 0: hello from ", "^window 1: hello from "])
+    programs.end(are_endless=True)
+
+
+def test_webrtc_guides_page_connects_two_browsers(demo: None, programs: Programs) -> None:
+    page = manual.example("public-site-page")
+    page = page.replace("https://discovery.example.net", "http://127.0.0.1:4780")
     run_html(programs, page, AURORA_TEST_TRACE="1")
     programs.print_all(["^window 0: hello from ", "^window 1: hello from "])
     # A page also calls the demo's sample tab, which never answers, and warns of that after 10 s.

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the README from top to bottom as printed, and compares the output with the README's."""
 
+import json
 import os
 import re
 import signal
@@ -60,13 +61,53 @@ def test_closing_the_terminal_stops_the_cluster(shell):  # noqa: F811
             os.kill(pid, signal.SIGKILL)
 
 
+MEASURED = json.loads((ROOT / "docs/measured/performance.json").read_text(encoding="utf-8"))
+CONSUL = "consul-requests consul-detection"
+# For each row of the README's tables: the performance page's table, and the result's name there.
+SOURCES = {
+    "Time to connect directly (ms)": ("connect", "home NAT: call (ms)"),
+    "Time to connect through a relay (ms)": ("connect", "symmetric NAT: call (ms)"),
+    "Time from opening a new page to its first message (ms)":
+        ("connect", "home NAT: new page (ms)"),
+    "Server's memory with 10,000 idle pages (MB)":
+        ("public-cost", "10,000 pages, one node: memory with idle pages (MB)"),
+    "Server's CPU time per idle page (µs per second)":
+        ("public-cost", "10,000 pages, one node: CPU per idle page (µs per second)"),
+    "Memory per node with 100 instances (MB)":
+        (CONSUL, "memory per node with 100 instances (PSS, MB)"),
+    "Lookups per second, of 100 instances each": (CONSUL, "lookups per second, 100 instances"),
+    "Writes and heartbeats that failed in a run with faults":
+        ("faults", "writes and heartbeats that failed or timed out"),
+    "Stale reads during a fault": ("faults", "stale reads during a fault"),
+}  # fmt: skip
+
+
+def measured(table: str, name: str) -> list[str]:
+    """Returns Aurora's figure, the rival, its figure, and the ratio."""
+    (result,) = [rest for what, *rest in MEASURED[table]["results"] if what == name]
+    return result
+
+
+def expected_row(title: str) -> str:
+    """The winner is bold. A tie has a word instead of its ratio, and a rival's 0 has no ratio."""
+    if SOURCES[title][0] not in MEASURED:
+        return f"| {title} | unmeasured | unmeasured |"
+    ours, _, theirs, ratio = measured(*SOURCES[title])
+    if ratio[:1].isalpha():
+        return f"| {title} | {ours} | {theirs} |"
+    is_lower = ratio != "" and float(ratio.replace(",", "")) < 1
+    if is_lower != title.startswith("Lookups per second"):
+        return f"| {title} | **{ours}** | {theirs} |"
+    return f"| {title} | {ours} | **{theirs}** |"
+
+
 def test_readme_repeats_the_figures_of_the_performance_page():
-    _, _, section = README.partition("## Performance")
-    rows = re.findall(r"^\|.*\| (\d.*) \| (\d.*) \|$", section.replace("**", ""), re.M)
-    results = (ROOT / "docs/measured/performance.json").read_text(encoding="utf-8")
-    assert rows
-    for ours, theirs in rows:
-        assert f'"{ours}", "Consul 1.7.3", "{theirs}"' in results
+    section = README.partition("## Performance")[2].partition("\n## ")[0]
+    rows = re.findall(r"^\| (?!.*\| Aurora \|).*", section, re.M)
+    expected = [expected_row(title) for title in SOURCES]
+    assert rows == expected, "\n".join(["README.md needs these rows:", *expected])
+    pages = measured("public-maximum", "one host: pages in the last good step")[0]
+    assert f" {pages} simulated pages" in section
 
 
 LOOKUP = """import dns.message, dns.query

@@ -59,7 +59,7 @@ def write_relay_files(folder: Path, number: int = 1, host_count: int = 1,
 
 def open_ports() -> list[tuple[str, str]]:
     """Returns what the provider's firewall admits, such as ("udp", "49152-65535")."""
-    rows = re.findall(r"[|;] (\d+(?: to \d+)?), ([^|;]*)", manual.page(PAGE))
+    rows = re.findall(r"[|;] (\d+(?: to \d+)?), ([^|;]*)", manual.page("public-site-up"))
     return [(protocol.lower(), ports.replace(" to ", "-"))
             for ports, text in rows for protocol in re.findall("TCP|UDP", text)]  # fmt: skip
 
@@ -71,6 +71,6 @@ def promised_calls() -> int:
 
 
 def page(token: str) -> str:
-    """Returns the guide's page, with the endpoints of three hosts."""
+    """Returns the WebRTC guide's page, with the endpoints of three hosts."""
     options = f"{manual.example('public-site-endpoints')} apiKey: '{token}' || undefined,"
     return replaced("endpoints: .*", options, manual.example(PAGE))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Compares the load generator in tests/bench/pages with the guide's page in Chromium.
+"""Compares the load generator in tests/bench/pages with the WebRTC guide's page in Chromium.
 
 Both go through one scenario: a page opens, and a second one calls it. Both are idle, and then
 close, the caller first."""
