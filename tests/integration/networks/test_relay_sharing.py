@@ -71,19 +71,20 @@ class Relay:
         link = self.host.plug_into(self.visitors, "10.0.0.1/24")
         self.host.ip(*(f"neighbour add 10.0.0.{number} lladdr 02:00:00:00:00:01 dev {link}"
                        for number in range(10, 20)))  # fmt: skip
-        LIBC.setfsuid(pwd.getpwnam(site_config.TURN_USER).pw_uid)
-        try:
-            self.senders = {port: self._socket(self.host, "10.0.0.1", port)
-                            for port in (TURN_PORT, RELAY_PORT)}  # fmt: skip
-        finally:
-            LIBC.setfsuid(0)
+        self.senders = {port: self._socket(self.host, "10.0.0.1", port, is_coturns=True)
+                        for port in (TURN_PORT, RELAY_PORT)}  # fmt: skip
         probe = self.flow()
         wait_until(lambda: probe.send() or probe.lost() < probe.sent, TIMEOUT_S, "the link is up")
         self.load()
 
-    def _socket(self, machine: Machine, address: str, port: int = 0) -> socket.socket:
+    def _socket(self, machine: Machine, address: str, port: int = 0,
+                is_coturns: bool = False) -> socket.socket:  # fmt: skip
         with machine.entered():
-            udp = self.cleanup.enter_context(socket.socket(type=socket.SOCK_DGRAM))
+            LIBC.setfsuid(pwd.getpwnam(site_config.TURN_USER).pw_uid if is_coturns else 0)
+            try:
+                udp = self.cleanup.enter_context(socket.socket(type=socket.SOCK_DGRAM))
+            finally:
+                LIBC.setfsuid(0)
         udp.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 1 << 26)
         udp.bind((address, port))
         return udp
@@ -102,6 +103,11 @@ class Relay:
         recipient = self._socket(self.host, "10.0.0.1", port)
         recipient.setblocking(False)
         return Flow(self.senders[RELAY_PORT], recipient, start, PACKET_BYTES)
+
+    def arriving_flow(self, start: bytes, port: int, is_for_coturn: bool = True) -> Flow:
+        recipient = self._socket(self.host, "10.0.0.1", port, is_for_coturn)
+        recipient.setblocking(False)
+        return Flow(self._socket(self.visitors, "10.0.0.10"), recipient, start, PACKET_BYTES)
 
     def counters(self) -> dict[str, int]:
         """Returns each counter's bytes."""
@@ -166,8 +172,16 @@ def test_call_loses_nothing_beside_faster_flows_of_unknown_content(relay: Relay)
         wait_until(lambda: flood.send(400) or flood.lost(), TIMEOUT_S, "the flow is limited")
         flood.send(400)
     relay.load()  # fills the buckets, from which the floods took while they seemed to be calls
+    before = arrived_bytes(floods)
     send_in_turns(CALL_PACKETS, floods, [call])
-    assert call.lost() == 0
+    assert call.lost() == 0 and arrived_bytes(floods) > before
+
+
+def test_calls_leave_a_tenth_to_small_flows(relay: Relay) -> None:
+    calls = [relay.flow(visitor=10 + number) for number in range(6)]
+    started = time.monotonic()
+    send_in_turns(30, calls)
+    assert arrived_bytes(calls) <= allowed_bytes(started, 0.9)
 
 
 def test_audio_loses_nothing_beside_a_file_in_its_own_flow(relay: Relay) -> None:
@@ -202,7 +216,23 @@ def test_file_loses_single_packets_before_the_bucket_is_empty(relay: Relay, is_l
         return file.lost()
 
     wait_until(file_loses, TIMEOUT_S, "the file loses a packet")
-    assert call.lost() == 0 and file.lost() <= 1 + 5 * (time.monotonic() - started)
+    assert call.lost() == 0 and file.lost() <= 1 + 2 * (time.monotonic() - started)
+
+
+def test_arriving_file_loses_single_packets_only_at_a_relays_port(relay: Relay) -> None:
+    file, call = relay.arriving_flow(DTLS_1_2, 50001), relay.arriving_flow(RTP, 50002)
+    foreign = relay.arriving_flow(DTLS_1_2, 50003, is_for_coturn=False)
+    started = time.monotonic()
+
+    def file_loses() -> int:
+        for flow in (call, foreign, file):
+            flow.recipient.sendto(b"acknowledgement", flow.sender.getsockname())
+            flow.send(200)
+        return file.lost()
+
+    wait_until(file_loses, TIMEOUT_S, "the file loses a packet")
+    assert call.lost() == foreign.lost() == relay.counters()["small_dropped"] == 0
+    assert file.lost() <= 1 + 2 * (time.monotonic() - started)
 
 
 def test_file_cannot_reach_the_hosts_own_services(relay: Relay) -> None:
