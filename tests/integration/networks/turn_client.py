@@ -6,6 +6,7 @@ from __future__ import annotations
 import hashlib
 import itertools
 import socket
+import ssl
 import struct
 from typing import Any
 
@@ -23,12 +24,16 @@ def credentials_of(device: Device, server: Server) -> dict[str, Any]:
 
 
 class TurnClient:
-    """Requests an allocation over TCP. Has either its `address`, or an `error` code."""
+    """Requests an allocation over TCP, or with `tls` on port 443. Has either its `address`, or an
+    `error` code."""
 
     def __init__(self, device: Device, server: Server, credentials: dict[str, Any],
-                 transport: int = UDP) -> None:  # fmt: skip
+                 transport: int = UDP, tls: ssl.SSLContext | None = None) -> None:  # fmt: skip
+        port = 443 if tls else TURN_PORT
         with device.entered():
-            self.socket = socket.create_connection((server.public, TURN_PORT), TIMEOUT_S)
+            self.socket = socket.create_connection((server.public, port), TIMEOUT_S)
+        if tls:
+            self.socket = tls.wrap_socket(self.socket)
         device.internet.cleanup.callback(self.socket.close)
         self.input = device.internet.cleanup.enter_context(self.socket.makefile("rb"))
         self.channels = itertools.count(0x4000)

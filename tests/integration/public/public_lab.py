@@ -8,24 +8,27 @@ import contextlib
 import json
 import os
 import socket
+import ssl
 from pathlib import Path
 from types import SimpleNamespace
-from typing import Iterator
+from typing import Any, Iterator
 
 import pytest
 
 from certificates import Authority
-from harness import BUILD, run
+from harness import BUILD, run, wait_until
 from hosts import Host
 from internet import Device, Internet, Machine, Router
+from relay_streams import RTP, Stream
 from releases import RELEASES
-from rtc_peers import Runtime
+from rtc_peers import TIMEOUT_S, Runtime
 from turn_client import TurnClient
 
 NAME, ACME = "p2p.example.net", "https://acme.example.org:14000/dir"
 URL, UP = f"https://{NAME}", f"up {NAME} --agree-tos --acme {ACME}"
 INSTALLER, STATE = BUILD / "static/install", "/var/lib/aurora-public"
 FIRST_RELEASE = next(release for release in RELEASES if release.version == "1.10.0")
+NEARBY = "192.0.2.50"  # a public address that a host's own router can take
 UNITS = "aurora aurora-edge aurora-turn"
 REQUIREMENTS = [
     pytest.mark.skipif(not INSTALLER.exists(), reason="made by `make static`"),
@@ -191,9 +194,24 @@ class Lab:
     def status(self, path: str, *options: str, url: str = URL) -> int:
         return self.request(path, *options, url=url)[0]
 
-    def allocate(self, host: PublicHost) -> TurnClient:
+    def relay_login(self) -> dict[str, Any]:
+        """Waits until the site lists a relay."""
+
+        def listed() -> list[dict[str, Any]]:
+            status, body = self.request("/v1/ice")
+            servers = json.loads(body)["ice_servers"] if status == 200 else []
+            return [each for each in servers if "credential" in each]
+
+        return dict(wait_until(listed, TIMEOUT_S, "a relay is listed")[0][-1])
+
+    def allocate(self, host: PublicHost, tls: ssl.SSLContext | None = None) -> TurnClient:
         login = json.loads(self.request("/v1/ice")[1])["ice_servers"][-1]
-        return TurnClient(self.visitor, SimpleNamespace(public=host.address), login)
+        return TurnClient(self.visitor, SimpleNamespace(public=host.address), login, tls=tls)
+
+    def stream(self, host: PublicHost, kbit_per_s: float, content: bytes = RTP) -> Stream:
+        """Both ends are at the provider's router, so that only the host can lose packets."""
+        host.gateway.ip(f"address replace {NEARBY}/32 dev lo")
+        return Stream(host.gateway, NEARBY, "10.0.0.2", self.relay_login(), kbit_per_s, content)
 
     def register(self, peer_id: str, archetype: str) -> int:
         """Registers as the original service's clients do."""
