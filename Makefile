@@ -358,6 +358,7 @@ bench-public-%: bench-programs
 	$(Q)BUILD=$(BUILD) tests/bench/run public-$*
 bench-page: bench-programs bench-packages # measures the tables of the performance page; ONLY=WORD
 	$(Q)BUILD=$(BUILD) tests/bench/figures --measure $(ONLY)
+bench bench-page bench-relay $(addprefix bench-relay-,files streams calls): static
 bench-%: bench-programs bench-packages
 	$(Q)BUILD=$(BUILD) tests/bench/run $*
 figures: # updates the performance page with the latest measurements; ONLY=WORD
@@ -441,6 +442,7 @@ Benchmark:
   bench-networks  measure calls between browsers on six kinds of networks (as root)
   bench-transfers measure large transfers over WebRTC, next to PeerJS
   bench-requests  measure requests over WebRTC, next to a bare channel (as root)
+  bench-relay     measure files, streams and calls that share a public site's relay (as root)
   bench-trystero  count how often Trystero connects five pages, next to its tracker (as root)
   bench-visitors  measure a public site with up to 100,000 visitors during faults (as root)
   bench-public    measure open pages at a public site, next to PeerServer (as root)
