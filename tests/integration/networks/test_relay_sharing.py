@@ -19,7 +19,7 @@ from typing import Iterator, Sequence
 import pytest
 
 import site_config
-from harness import wait_until
+from harness import run, wait_until
 from internet import Internet, Machine
 from network_lab import TURN_PORT
 from rtc_peers import TIMEOUT_S
@@ -281,3 +281,14 @@ def test_templates_filled_by_hand_keep_one_bucket_and_the_limit_for_an_allocatio
     values = dict.fromkeys(("NAME", "PRIVATE_IP", "PUBLIC_IP", "TURN_SECRET"), "")
     assert "\nmax-bps=250000\n" in render("turnserver.conf", **values)
     assert "max-bps" not in (relay.host.folder / "turnserver.conf").read_text()
+
+
+def test_a_ruleset_that_was_saved_during_traffic_loads_again(relay: Relay) -> None:
+    """Operators keep their firewall with `nft list ruleset`, which includes the sets' elements."""
+    relay.flow(DTLS_1_2).send(2000)
+    for visitor in range(11, 20):
+        relay.flow(visitor=visitor).send(200)
+    with relay.host.entered():
+        saved = run("nft", "list", "ruleset")
+        assert "bytes/second" in saved.partition("elements")[2].partition("chain")[0]
+        run("nft", "-f", "-", input=f"flush ruleset\n{saved}")
