@@ -1456,7 +1456,9 @@ paths:
       tags: [operation]
       summary: Get the server's version and routes
       responses:
-        "200": {description: "The name, version and routes", content: {application/json: {schema: {type: object}}}}
+        "200":
+          description: The name, version and routes
+          content: {application/json: {schema: {$ref: "#/components/schemas/RouteList"}}}
 
 components:
   securitySchemes:
@@ -2205,6 +2207,15 @@ components:
         reputation_enabled: {type: boolean}
         serving: {type: boolean, description: Present only with serving=true}
         complete: {type: boolean, description: "With serving=true: false if the list may lack peers"}
+    RouteList:
+      type: object
+      properties:
+        service: {type: string, description: Always `aurora`}
+        version: {type: string}
+        node: {type: string, description: The node's name}
+        cluster: {type: string}
+        routes: {type: array, items: {type: string}}
+        visitor: {type: boolean, description: "Present, and true, only if the request has a public token"}
     NodeHealth:
       type: object
       additionalProperties: false

@@ -26,6 +26,7 @@ async def visitors(record: Recorder, cluster: Cluster) -> None:
     page = {"X-Api-Key": token}
     await record.http(node, "GET /v1/members, ephemeral", headers=admin)
     await record.http(node, "GET /v1/members, as a visitor", headers=page)
+    await record.http(node, "GET /v1, as a visitor", headers=page)
     visitor = await record.connect(node, f"/v1/connect?access_token={token}")
     await visitor.request("register", "registered, visitor", peer_id="first", port=0)
     for name in ("second", "third"):

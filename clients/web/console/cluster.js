@@ -143,6 +143,8 @@ export class Cluster {
   /** Asks the node for its status now, and then regularly while the page is visible. */
   async look() {
     clearTimeout(this.#timer);
+    /* The node would refuse a visitor's polls. They begin when the view changes. */
+    if (this.isAside && !this.status && (await ask('v1').catch(() => null))?.visitor) return;
     const began = Date.now();
     const overdue = setTimeout(() => {
       this.failure ??= { since: began, error: new Error('The node is slow to respond') };

@@ -24,6 +24,15 @@ const FIRST_PEERS = 200;
 const SAMPLE_PEERS = 50;
 const FULL_SAMPLE_MS = 15000;
 
+/** Throws only if no node responds, since a proxy may refuse this route and allow the others.
+ * @param {DiscoveryClient} client @returns {Promise<boolean>} */
+function reportsVisitor(client) {
+  return client.get('/v1').then((about) => about?.visitor === true, (error) => {
+    if (!error.status || error.status >= 500) throw error;
+    return false;
+  });
+}
+
 /**
  * A page's connection to the cluster. Events: `change` (redraw the page), `peer` ({type:
  * up|update|down, ...}), `talks` (connected to another node), `endpoints` (the list of endpoints
@@ -216,9 +225,10 @@ export class Session extends Emitter {
     const turn = this.#turn;
     this.#askedAt = performance.now();
     try {
-      if (this.isVisitor) await this.#pollSample(client, turn);
+      if (this.isVisitor || (!this.status && await reportsVisitor(client)))
+        await this.#pollSample(client, turn);
       else await this.#pollCluster(client, turn).catch((error) => {
-        if (!isVisitorError(error)) throw error;
+        if (!isVisitorError(error)) throw error; /* nodes before 1.11.0 only refuse a visitor */
         return this.#pollSample(client, turn);
       });
       if (turn !== this.#turn) return;

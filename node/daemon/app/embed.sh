@@ -26,9 +26,9 @@ type_of() {
 }
 
 # Prints the hash of a page's inline script or style for its Content-Security-Policy, or nothing if
-# the page has none. The opening tag must be on a line of its own.
-inline_of() {
-    text=$(sed -n "/^<$2\\( type=\"module\"\\)*>\$/,/^<\\/$2>\$/p" "$1" | sed '1d; $d')
+# the page has none. Each tag must be on a line of its own.
+inline_of() { # FILE TAG [ATTRIBUTES]
+    text=$(sed -n "/^<$2${3:+ $3}>\$/,/^<\\/$2>\$/p" "$1" | sed '1d; $d')
     [ -z "$text" ] || printf " 'sha256-%s'" "$(printf '\n%s\n' "$text" | sha256sum |
         cut -c 1-64 | tr a-f A-F | basenc -d --base16 | base64)"
 }
@@ -46,7 +46,10 @@ for pair in "$@"; do
     etag=$(sha256sum "$file" | cut -c 1-32)
     script='' style=''
     case $file in
-    *.html) script=$(inline_of "$file" script) style=$(inline_of "$file" style) ;;
+    *.html)
+        script=$(inline_of "$file" script 'type="module"')$(inline_of "$file" script)
+        style=$(inline_of "$file" style)
+        ;;
     esac
     case $url in
     /sim) script="$script 'wasm-unsafe-eval'" ;; # allows WebAssembly, but not eval()

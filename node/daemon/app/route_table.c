@@ -90,7 +90,8 @@ static const char *method_name(unsigned method)
                                 : "DELETE ";
 }
 
-/* Answers GET /v1 with the list of routes. */
+/* Answers GET /v1 with the list of routes. A proxy may have added a page's public token, so the
+ * page needs `visitor` to avoid the routes that would refuse it. */
 void api_routes(struct api *api, const struct api_call *call)
 {
     struct json_writer json;
@@ -100,6 +101,8 @@ void api_routes(struct api *api, const struct api_call *call)
     writer_put_string(&json, "version", AURORA_VERSION);
     writer_put_string(&json, "node", api->options.name);
     writer_put_string(&json, "cluster", api->options.cluster);
+    if (caller_is_public(&call->caller))
+        writer_put_bool(&json, "visitor", true);
     writer_put_array(&json, "routes");
     for (size_t i = 0; i < route_count && !(routes[i].is & IS_UNLISTED); i++) {
         char line[64];

@@ -129,6 +129,14 @@ async def test_only_listed_routes_and_messages_are_open_and_none_harms_another_v
 # --- The token ---
 
 
+def test_only_a_visitor_is_reported_as_one(cluster):
+    site = Site(cluster)
+    assert site.visitor(ANN).request("GET", "/v1").json()["visitor"] is True
+    for token in (site.admin, site.token("read"), "invalid"):
+        response = site.visitor(ANN, token).request("GET", "/v1")
+        assert response.status_code == 200 and "visitor" not in response.json()
+
+
 def test_a_public_token_has_no_scope_that_an_older_node_could_honour(cluster):
     site = Site(cluster)
     claims = json.loads(base64.urlsafe_b64decode(site.page.split(".")[1] + "=="))

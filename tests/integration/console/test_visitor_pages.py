@@ -24,6 +24,17 @@ pytestmark = pytest.mark.extended("needs a browser, HAProxy and coturn")
 def test_visitors_use_the_demo_and_operators_log_in(
     browser: Browser, cluster: Cluster, coturn: Callable[[str], Coturn], tmp_path: Path  # noqa
 ) -> None:
+    run_at_site("visitors_use_the_demo_and_operators_log_in", browser, cluster, coturn, tmp_path)
+
+
+def test_the_demo_makes_no_refused_request(
+    browser: Browser, cluster: Cluster, coturn: Callable[[str], Coturn], tmp_path: Path  # noqa
+) -> None:
+    run_at_site("the_demo_makes_no_refused_request", browser, cluster, coturn, tmp_path)
+
+
+def run_at_site(scenario: str, browser: Browser, cluster: Cluster,  # noqa: F811
+                coturn: Callable[[str], Coturn], tmp_path: Path) -> None:  # noqa: F811 # fmt: skip
     closed_port = free_port()
     node = cluster.add("n0", [
         "--key-file", secret_file(tmp_path / "keys", aurora("key", "new")), "--access", "all",
@@ -44,7 +55,6 @@ def test_visitors_use_the_demo_and_operators_log_in(
         with subprocess.Popen(["haproxy", "-db", "-n", "100", "-f", config],
                               pass_fds=[listener.fileno()]) as proxy:  # fmt: skip
             try:
-                browser.run("visitors_use_the_demo_and_operators_log_in", cluster,
-                            site=lambda: site)  # fmt: skip
+                browser.run(scenario, cluster, site=lambda: site)
             finally:
                 proxy.kill()

@@ -48,3 +48,43 @@ export async function visitors_use_the_demo_and_operators_log_in(visit) {
   await page.getByRole('link', { name: 'Try it', exact: true }).click();
   await page.locator('#network-count').getByText('1 node').waitFor();
 }
+
+/** Loads /demo, and returns the page and the paths of its requests that get status 401 or 403. */
+async function openDemo(visit, url, { fragment = '', isOlder = false } = {}) {
+  const page = await visit.open('about:blank'), refused = [];
+  page.on('response', (response) => {
+    if ([401, 403].includes(response.status())) refused.push(new URL(response.url()).pathname);
+  });
+  if (isOlder)
+    await page.route('**/v1', async (route) => {
+      const response = await route.fetch();
+      await route.fulfill({ response, json: { ...await response.json(), visitor: undefined } });
+    });
+  await page.goto(`${url}/demo${fragment}`);
+  return { page, refused };
+}
+
+export async function the_demo_makes_no_refused_request(visit) {
+  const { url, token } = await visit.request('site');
+  visit.allowHost(url);
+  const one = await openDemo(visit, url), other = await openDemo(visit, url);
+  await chat(one.page, other.page);
+  await one.page.reload(); /* the address has become /#try */
+  await one.page.getByRole('heading', { name: 'Sample of peers' }).waitFor();
+  assert.deepEqual([...one.refused, ...other.refused], []);
+
+  /* This token may only read, so the console's request for /v1/usage is refused. */
+  visit.mayFail = true;
+  const operator = await openDemo(visit, url, { fragment: `#access_token=${token}` });
+  await operator.page.getByText('viewed from n0').waitFor();
+  await operator.page.locator('#network-count').getByText('1 node').waitFor();
+  await operator.page.getByRole('heading', { name: 'Live peer list' }).waitFor();
+  await operator.page.goto(url);
+  await operator.page.getByText('viewed from n0').waitFor();
+  assert.equal(await operator.page.locator('link[rel=preload]').count(), 2);
+
+  /* A site's other hosts may run a release whose /v1 does not report a visitor. */
+  const beside = await openDemo(visit, url, { isOlder: true });
+  await beside.page.getByRole('heading', { name: 'Sample of peers' }).waitFor();
+  assert.ok(beside.refused.length > 0);
+}
