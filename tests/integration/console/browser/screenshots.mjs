@@ -15,6 +15,7 @@ const LEASE_S = 300;
 const DAY_MS = 86400000;
 const STEP_MS = 300000;
 const PEERS = { agent: 34, browser: 28, sensor: 24, printer: 6 };
+const PAGES_PER_NODE = 9;
 
 async function register(archetype, i) {
   const response = await fetch(`${nodes[i % nodes.length]}/register`, {
@@ -33,10 +34,10 @@ async function calm(page) {
       playState === 'finished' || effect.target.id === 'beat-left'));
 }
 
-async function save(page, name, fullPage) {
+async function save(page, name) {
   await page.bringToFront(); /* browsers pause the animations of background pages */
   await calm(page);
-  await page.screenshot({ path: join(out, name), fullPage });
+  await page.screenshot({ path: join(out, name) });
   console.log(join(out, name));
 }
 
@@ -54,22 +55,46 @@ function sampleAt(ms, last) {
     ...last, time, archetypes,
     peers: archetypes.reduce((sum, { peers }) => sum + peers, 0),
     came: Math.round(4 * share(1) * noise), went: Math.round(4 * share(1) * (1 - noise)),
+    pages: Math.round(last.pages * share(2)),
+    calls: { ...last.calls, direct: Math.round(21 * share(2) * (1 - noise / 5)),
+             relayed: Math.round(share(2) * (2 + 2 * noise)) },
     requests: Math.round(9000 * share(1) + 2000 * noise),
     messages: Math.round(400 * share(3) * noise), jobs: Math.round(90 * share(1) * (1 - noise)),
   };
 }
 
+/* Opens WebSockets as pages do, and reports invented calls, for the card "Pages and calls". */
+async function reportCalls(browser, node) {
+  const page = await browser.newPage();
+  await page.goto(`${node}/health`);
+  await page.evaluate(async (socketCount) => {
+    globalThis.sockets = [];
+    for (let i = 0; i < socketCount; i++) {
+      const socket = new WebSocket(`ws://${location.host}/v1/connect`);
+      await new Promise((resolve) => { socket.onopen = resolve; });
+      globalThis.sockets.push(socket);
+      for (let call = 0; call < 30; call++)
+        socket.send(JSON.stringify({ type: 'call', connect_ms: 200 + 40 * i,
+                                     outcome: call < 4 ? 'relayed' : 'direct' }));
+    }
+  }, PAGES_PER_NODE);
+}
+
 /* The nodes have only just started. Replaces their start times and history with those of a sample
  * day. */
 async function saveConsole(browser) {
-  const page = await browser.newPage({ viewport: { width: 1280, height: 900 } });
+  const page = await browser.newPage({ viewport: { width: 1280, height: 1350 } });
   const change = (path, changed) => page.route(path, async (route) => {
     const response = await route.fetch();
     await route.fulfill({ response, json: changed(await response.json()) });
   });
   const began = new Date(Date.now() - 11 * DAY_MS).toISOString().slice(0, 23);
   const older = { epoch: Date.parse(`${began}Z`) / 1000, since: began };
-  await change('**/v1/status', (status) => ({ ...status, started_at: began, warnings: [] }));
+  const aged = ({ calls_last_day: calls, ...status }) => ({
+    ...status, started_at: began, warnings: [],
+    calls_last_day: { ...calls, direct: 13 * calls.direct, relayed: 12 * calls.relayed } });
+  await change('**/v1/status', aged);
+  await change('**/report', ({ responses }) => ({ responses: { status: aged(responses.status) } }));
   await change('**/v1/members', ({ members }) => (
     { members: members.map((member) => ({ ...member, ...older })) }));
   await change('**/v1/events', ({ peers }) => ({ nodes: [], peers }));
@@ -78,7 +103,9 @@ async function saveConsole(browser) {
   await page.goto(`${nodes[0]}/`);
   await page.getByRole('heading', { level: 1 }).getByText('The cluster is healthy').waitFor();
   await page.getByRole('link', { name: 'browser', exact: true }).waitFor();
-  await save(page, 'console.png', true);
+  await page.getByText(`on ${nodes.length} nodes`).waitFor();
+  await save(page, 'console.png');
+  await page.unrouteAll({ behavior: 'ignoreErrors' });
   await page.close();
 }
 
@@ -95,7 +122,7 @@ async function saveSimulator(browser) {
     if (isHalfway) document.getElementById('pause').click();
     return isHalfway;
   });
-  await save(page, 'sim.png', false);
+  await save(page, 'sim.png');
   await page.close();
 }
 
@@ -104,6 +131,7 @@ const browser = await chromium.launch({
 });
 for (const [archetype, number] of Object.entries(PEERS))
   for (let i = 0; i < number; i++) await register(archetype, i);
+for (const node of nodes) await reportCalls(browser, node);
 await saveConsole(browser);
 await saveSimulator(browser);
 await browser.close();
