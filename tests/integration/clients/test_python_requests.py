@@ -3,6 +3,7 @@
 
 import asyncio
 import contextlib
+import io
 import json
 import logging
 import os
@@ -213,7 +214,10 @@ def test_synchronous_client_names_the_asyncio_client():
                 method(*arguments, echo)
 
 
-async def test_failure_sends_the_message_and_logs_the_traceback(cluster, caplog):
+async def test_failure_sends_the_message_and_logs_the_traceback(cluster, monkeypatch):
+    logged = io.StringIO()  # pytest's workers cannot report a log that has an unpaired surrogate
+    monkeypatch.setattr(request_handler.log, "handlers", [logging.StreamHandler(logged)])
+    monkeypatch.setattr(request_handler.log, "propagate", False)
     errors = [ValueError("wrong shape"), ValueError("\ud800" + "x" * 2000), StopIteration(),
               asyncio.CancelledError(), SystemExit(3)]  # fmt: skip
 
@@ -231,7 +235,7 @@ async def test_failure_sends_the_message_and_logs_the_traceback(cluster, caplog)
             assert {error.code for error in got} == {"failed"}
             assert str(got[0]).endswith(": wrong shape")
             assert frames[-count + 1]["message"] == "?" + "x" * 999
-        assert "in_thread" in caplog.text and "in_thread" not in str(frames)
+        assert "in_thread" in logged.getvalue() and "in_thread" not in str(frames)
         worker.handle_requests(lambda _: {1})
         assert await code_of(channel.request(1)) == "failed"
 
