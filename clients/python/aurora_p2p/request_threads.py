@@ -8,7 +8,7 @@ A new thread for each request would lose what numerical libraries cache for each
 from __future__ import annotations
 
 import asyncio
-import concurrent.futures
+import contextlib
 import functools
 import queue
 from typing import Any, Callable, TypeVar
@@ -30,12 +30,11 @@ class Threads:
         if self._busy_count >= self._thread_count:
             aside(functools.partial(_serve, self._work), "aurora-request")
             self._thread_count += 1
-        future: concurrent.futures.Future[T] = concurrent.futures.Future()
-        future.set_running_or_notify_cancel()
+        future: asyncio.Future[T] = asyncio.get_running_loop().create_future()
         self._work.put((work, future))
         self._busy_count += 1
         try:
-            return await asyncio.wrap_future(future)
+            return await future
         finally:
             self._busy_count -= 1
 
@@ -46,7 +45,14 @@ class Threads:
         self._work, self._thread_count = queue.SimpleQueue(), 0
 
 
+def _settle(future: asyncio.Future[T], result: T) -> None:
+    if not future.cancelled():
+        future.set_result(result)
+
+
 def _serve(waiting: queue.SimpleQueue[Any]) -> None:
+    """A concurrent future would add two locks and a further turn of the loop to each request."""
     while item := waiting.get():
-        item[1].set_result(item[0]())
+        with contextlib.suppress(RuntimeError):  # the loop has closed meanwhile
+            item[1].get_loop().call_soon_threadsafe(_settle, item[1], item[0]())
         del item  # an idle thread must not keep the data
