@@ -438,6 +438,12 @@ Benchmark:
   bench           run all benchmarks; run one with bench-reads, bench-writes, bench-size,
                   bench-joining, bench-spreading, bench-detection, bench-cost, and so on
   bench-quick     compare Aurora with Consul (about two minutes)
+  bench-traffic   measure wrong answers during ordinary faults, next to Consul (as root)
+  bench-regions   measure nodes on delayed links, next to Serf and the simulator (as root)
+  bench-catalogue measure the CPU time that readers of the catalogue cost, next to Consul
+  bench-registry  measure the CPU time of each kind of read, with up to 100,000 peers
+
+Benchmark browsers and public sites:
   bench-connect   measure the time to connect two browsers, next to PeerJS (as root)
   bench-networks  measure calls between browsers on six kinds of networks (as root)
   bench-transfers measure large transfers over WebRTC, next to PeerJS
@@ -446,10 +452,6 @@ Benchmark:
   bench-trystero  count how often Trystero connects five pages, next to its tracker (as root)
   bench-visitors  measure a public site with up to 100,000 visitors during faults (as root)
   bench-public    measure open pages at a public site, next to PeerServer (as root)
-  bench-traffic   measure wrong answers during ordinary faults, next to Consul (as root)
-  bench-regions   measure nodes on delayed links, next to Serf and the simulator (as root)
-  bench-catalogue measure the CPU time that readers of the catalogue cost, next to Consul
-  bench-registry  measure the CPU time of each kind of read, with up to 100,000 peers
 
 Update the manual:
   site            build the manual as a web site with search in $(BUILD)/site/
