@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 /* network_probe.js - predicts whether calls from this network need a relay */
 import { isRelayed } from './call_reports.js';
+import { summarize } from './signals.js';
 import { NamedTimers } from './timers.js';
 
 /* How long the other STUN servers may take after the first, and how long the probe listens. */
 const OTHERS_MS = 5;
 const LISTEN_MS = 5000;
+/* Firefox sends its requests one after another, but reports as soon as all have a response. */
+const PACED_MS = 100;
 const RESULT_MS = 300000;
 /* A connection holds up to five allocations, and those of an address share a quota. */
 const SPARE_RELAYS_MAX = 3;
@@ -76,7 +79,8 @@ export class NetworkProbe {
       connection.addEventListener('icecandidate', (event) => {
         const [, address, port, socket] = mappingOf(event) ?? [];
         if (port) ports.set(address + socket, (ports.get(address + socket) ?? new Set()).add(port));
-        this.#timers.set('wait', ports.size > 0 ? OTHERS_MS : waitMs, decide);
+        const othersMs = summarize(connection.localDescription).isFirefox ? PACED_MS : OTHERS_MS;
+        this.#timers.set('wait', ports.size > 0 ? othersMs : waitMs, decide);
         if (event.candidate) return;
         decide();
         stop();

@@ -64,6 +64,12 @@ for (const kinds of [['symmetric', 'home'], ['home', 'symmetric'], ['no-udp', 'h
                      kinds.map((kind) => Number(kind !== 'home')));
   });
 
+testWorld('the probe waits for Firefox\'s paced requests', async ({ world, add, call }) => {
+  world.needsRelay = true;
+  const caller = Object.assign(add('symmetric', { paceMs: 40 }), { isFirefox: true });
+  assert((await call(caller, add('home'))).ms < SOON_MS);
+});
+
 testWorld('a slow relay of the callee extends the first session', async ({ world, add, call }) => {
   Object.assign(world, { needsRelay: true, checkMs: 500 });
   await call(add('home'), add('no-udp', { roundTripMs: 250 }));

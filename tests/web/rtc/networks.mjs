@@ -10,7 +10,7 @@ const routeOf = (protocol, address, port, type, more = '') =>
   `1 ${protocol} 2113937151 ${address} ${port} typ ${type}${more} generation 0 network-cost 999`;
 
 /** Returns a value for a host's `gather`. With a camera, a page sees several interfaces. */
-export function network(kind, { roundTripMs = 30, interfaceCount = 1 } = {}) {
+export function network(kind, { roundTripMs = 30, interfaceCount = 1, paceMs = 1 } = {}) {
   return (urls) => {
     const found = [], isRelay = (url) => url.startsWith('turn');
     const udpUrls = kind === 'no-udp' ? [] : urls.filter((url) => !url.endsWith('tcp'));
@@ -19,7 +19,7 @@ export function network(kind, { roundTripMs = 30, interfaceCount = 1 } = {}) {
       found.push([2 + i, routeOf('udp', `10.0.${i}.2`, 5000, 'host')]);
       if (interfaceCount > 1) found.push([TCP_PHASE_MS, routeOf('tcp', `10.0.${i}.2`, 9, 'host')]);
       for (const j of udpUrls.slice(0, kind === 'home' ? 1 : Infinity).keys())
-        found.push([roundTripMs + 3 + i + j,
+        found.push([roundTripMs + 3 + i + j * paceMs,
                     routeOf('udp', '198.51.100.1', 6000 + 100 * i + j, 'srflx', local)]);
     }
     for (const url of urls.filter(isRelay))
