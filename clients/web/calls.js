@@ -470,6 +470,7 @@ export class Calls {
 
   /** Ends all calls at once, because the page enters the back/forward cache. */
   abort() {
+    this.#environment.servers.probe?.stop();
     for (const { negotiation, isEstablished } of this.#all)
       negotiation.end(new AuroraError('aborted', `${negotiation.peerId}: closed`),
                       isEstablished ? END_UNKNOWN_SESSION : END_CLOSED);

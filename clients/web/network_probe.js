@@ -34,7 +34,8 @@ export class NetworkProbe {
   #startedAt = -Infinity;
   /** @type {Promise<void> | undefined} */
   #done;
-  #stop = () => {};
+  /** Closes the probe's connection, which would keep a page out of the back/forward cache. */
+  stop = () => {};
   /** @type {Set<RTCPeerConnection>} */
   #spare = new Set();
   #platform;
@@ -54,7 +55,7 @@ export class NetworkProbe {
       const mayWait = !this.#done || this.#needsRelay;
       this.#startedAt = now;
       this.#needsRelay = false;
-      const done = this.#probe(urls, waitMs).catch(() => this.#stop());
+      const done = this.#probe(urls, waitMs).catch(() => this.stop());
       if (mayWait) this.#done = done;
     }
     await this.#done;
@@ -62,7 +63,7 @@ export class NetworkProbe {
 
   /** @param {string[]} urls @param {number} waitMs @returns {Promise<void>} */
   #probe(urls, waitMs) {
-    this.#stop();
+    this.stop();
     return new Promise((resolve, reject) => {
       const connection = this.#platform.createConnection({ iceServers: [{ urls }] });
       const ports = this.#ports = new Map();
@@ -70,7 +71,7 @@ export class NetworkProbe {
         this.#needsRelay = [...ports.values()].every(({ size }) => size > 1);
         resolve();
       };
-      const stop = this.#stop = () => {
+      const stop = this.stop = () => {
         this.#timers.clear('wait', 'stop');
         connection.close();
         resolve();
@@ -124,6 +125,6 @@ export class NetworkProbe {
 
   close() {
     this.#timers.close();
-    this.#stop();
+    this.stop();
   }
 }

@@ -86,6 +86,17 @@ class Tab:
         assert self.run(f"{script}; return follow()") == "away"
         wait_until(lambda: self.node.metric("aurora_http_connects") == 0, LEAVING_S, "no sockets")
 
+    def gather_before_describing(self):
+        """Chromium often evicts a page that has called addIceCandidate(), even if it closes the
+        connection in `pagehide`. So this puts all candidates into the descriptions."""
+        assert self.run("""
+            const { prototype } = RTCPeerConnection, { setLocalDescription } = prototype;
+            prototype.setLocalDescription = async function (...given) {
+              await setLocalDescription.apply(this, given);
+              while (this.iceGatheringState !== 'complete')
+                await new Promise((resolve) => { this.onicegatheringstatechange = resolve; });
+            };""") is None
+
     def back(self):
         assert self.run("") is True, "the page did not come from the back/forward cache"
 
@@ -109,6 +120,7 @@ def test_a_page_leaves_by_a_link_and_returns_with_its_listeners(tab, cluster):
         friend.start_heartbeat()
         assert friend.receive(timeout=0) is None  # starts to collect messages
         wait_listed(node, "friend")
+        tab.gather_before_describing()
         assert tab.run("""
             window.client = await start('page');
             window.caller = await start('caller');
