@@ -15,8 +15,9 @@ export async function webCrypto() {
   return globalThis.crypto ?? (isNode ? (await builtin('crypto')).webcrypto : {});
 }
 
-/** Returns the option `RTCPeerConnection`. @param {any} options */
-export function connectionClassOf({ RTCPeerConnection: given }) {
+/** Returns the option `RTCPeerConnection`. @param {{RTCPeerConnection?: any}} options */
+export function connectionClassOf(options) {
+  const given = options.RTCPeerConnection;
   if (given === undefined || typeof given === 'function') return given;
   throw invalid('RTCPeerConnection', 'must be a class');
 }

@@ -35,7 +35,8 @@ export class Requests {
   #pending = new Map();
   /** By number, the other side's unfinished requests. @type {Map<number, AbortController>} */
   #served = new Map();
-  /** Ends when the large replies so far have been sent. @type {Promise<unknown>} */
+  /** Ends when the large replies so far have been sent.
+   * @type {Promise<unknown>} */
   #replying = Promise.resolve();
   #lastId = 0;
   #link;

@@ -86,7 +86,7 @@ function adaptChannel(native) {
       native.send(
         data.buffer ? new Uint8Array(data.buffer, data.byteOffset, data.byteLength) : data);
       channel.bufferedAmount = Math.max(channel.bufferedAmount, native.bufferedAmount);
-      timer ||= channel.bufferedAmount && setTimeout(poll, BUFFER_POLL_MS);
+      if (!timer && channel.bufferedAmount) timer = setTimeout(poll, BUFFER_POLL_MS);
     },
   });
   native.binaryType = 'arraybuffer';

@@ -3,7 +3,7 @@
  * histories, of which HISTORIES sets the number */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { EVENTS, GROUP, RoomWorld } from './rtc/room_world.mjs';
+import { GROUP, RoomWorld } from './rtc/room_world.mjs';
 import { errorWith } from './rtc/world.mjs';
 
 const SEED = Number(process.env.SEED ?? 1);
@@ -243,6 +243,32 @@ test('outgoing calls that get no answer leave room for incoming ones', async () 
 });
 
 /* --- Random histories ------------------------------------------------------------------------ */
+
+const EVENTS = [
+  (world) => world.present.length < 5 && world.join(),
+  (world, { room }) => world.present.length > 1 && room.leave(),
+  (world, { host }) => {
+    host.reload();
+    if (host.isUp) world.join(host);
+    else world.join();
+  },
+  (_, member, ms) => member.disconnect(ms),
+  (world, { room }) => world.pick([...room.members.values()])?.close(),
+  (_, member, ms) => {
+    member.host.sleep(ms);
+    member.disconnect(ms);
+  },
+  (_, member, ms) => {
+    member.room.onPageCached();
+    member.host.sleep(ms);
+    member.disconnect(ms);
+  },
+  (_, member, ms) => {
+    member.host.changeNetwork(ms, false);
+    member.page.post(ms + 1, () => member.room.onNetworkChange());
+    member.disconnect(ms);
+  },
+];
 
 test(`each pair ends with one channel (${HISTORIES} histories from seed ${SEED})`, async () => {
   for (let seed = SEED; seed < SEED + HISTORIES; seed++) {

@@ -60,7 +60,8 @@ class EdgeHost:
         def is_listening() -> bool:
             assert process.poll() is None
             with socket.socket() as probe:
-                return probe.connect_ex((self.address, 443)) == 0
+                is_bound = probe.connect_ex((self.address, 443)) == 0
+            return is_bound and (self.folder / "admin.sock").exists()
 
         wait_until(is_listening, TIMEOUT_S, f"{self.name}'s HAProxy listens")
 
