@@ -104,7 +104,8 @@ const commands = {
   /* `options` go to the module for rooms as they are. */
   async create_member_with(id, endpoints, name, options, hasAdmit) {
     const moduleUrl = '/clients/web/aurora_room.js', { joinRoom } = await import(moduleUrl);
-    const peer = peers[id] = { client: null, channels: [], seen: [], applicants: [], unreachable: [] };
+    const peer = peers[id] = { client: null, channels: [], seen: [],
+                               applicants: [], unreachable: [] };
     const room = await joinRoom(endpoints, name,
                                 { ...options, ...(hasAdmit && admitOption(peer)) });
     peer.client = { close: () => room.leave() };
