@@ -214,7 +214,19 @@ class Node:
         wait_until(lambda: self.status()["converged"], timeout_s, f"{self.name} is converged")
         return self
 
+    def _is_log_written(self):
+        """A thread of its own writes the log, and sleeps only when it has no lines left."""
+        for path in pathlib.Path(f"/proc/{self.process.pid}/task").glob("*/stat"):
+            if re.search(r"\(aurora-log\) [RD] ", path.read_text()):
+                return False
+        return True
+
     def log(self):
+        """Returns the log, including the lines about everything that the node has already done."""
+        if self.is_running():
+            # The process may end meanwhile, or never stop logging.
+            with contextlib.suppress(OSError, TimedOut):
+                wait_until(self._is_log_written, 2, "the log is written")
         return (self.folder / f"{self.name}.log").read_text(errors="replace")
 
     def said(self, event):

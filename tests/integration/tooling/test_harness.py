@@ -1,7 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The clusters that the harness starts stay apart, although they share loopback's ports."""
+"""The clusters that the harness starts stay apart, although they share loopback's ports. Their
+logs are up to date."""
 
 import contextlib
+import os
+import pathlib
+import subprocess
+import sys
 
 import pytest
 
@@ -44,3 +49,20 @@ def test_options_and_files_can_choose_the_cluster_name(cluster, tmp_path):
     for number, options in enumerate([["--cluster", "chosen"], ["--config", config]]):
         node = cluster.add(f"n{number}", options)
         assert node.status()["cluster"] == "chosen" and not node.said("config.overridden")
+
+
+def test_log_has_the_lines_about_what_a_node_has_already_done(node):
+    """On a busy machine, the thread that writes the log runs long after the response has left."""
+    threads = pathlib.Path(f"/proc/{node.process.pid}/task").glob("*/comm")
+    (writer,) = (int(path.parent.name) for path in threads if path.read_text() == "aurora-log\n")
+    with subprocess.Popen([sys.executable, "-c", "for _ in range(10**9): pass"]) as busy:
+        try:
+            for thread in writer, busy.pid:
+                os.sched_setaffinity(thread, [min(os.sched_getaffinity(0))])
+            os.sched_setscheduler(writer, os.SCHED_IDLE, os.sched_param(0))
+            for count in range(1, 11):
+                url = node.url(f"/v1/services/service{count}")
+                assert node.session.put(url, json={"expected": 1}, timeout=5).ok
+                assert len(node.said("service.expected")) == count
+        finally:
+            busy.kill()
