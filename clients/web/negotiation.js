@@ -209,7 +209,14 @@ export class Negotiation {
   #addCandidate(candidate) {
     const isWaiting = this.state === 'connecting' && this.#timers.has('path');
     if (isFirstOfType(this.#peerTypes, candidate) && isWaiting) this.#awaitPath();
-    return this.connection.addIceCandidate(candidate).catch(() => {});
+    return this.#pass('addIceCandidate', candidate).catch(() => {});
+  }
+
+  /** Chromium records each place in the code that gives a connection candidates, but close() clears
+   * only the last one. A second place would keep the page out of the back/forward cache.
+   * @param {'addIceCandidate' | 'setRemoteDescription'} method @param {any} argument */
+  #pass(method, argument) {
+    return this.connection[method](argument);
   }
 
   async #offerIfNeeded() {
@@ -345,8 +352,8 @@ export class Negotiation {
 
   /** @param {Description} received @param {boolean} restarts */
   #applyRemote(received, restarts) {
-    const description = restarts ? withRole(received, this.#remoteRole) : received;
-    return this.connection.setRemoteDescription(description);
+    return this.#pass('setRemoteDescription',
+                      restarts ? withRole(received, this.#remoteRole) : received);
   }
 
   get #isFirefox() {

@@ -21,7 +21,6 @@ def test_a_member_returns_after_back(tab, tmp_path_factory):  # noqa: F811
     with other.server, pages.shown(url, tmp_path_factory.mktemp("other")):
         assert other.results.get(timeout=TIMEOUT_S) == "loaded"
         for page in tab, other:
-            page.gather_before_describing()
             assert page.run(JOIN) is None
         for page in tab, other:
             page.wait_for("room.members.size === 1")

@@ -86,17 +86,6 @@ class Tab:
         assert self.run(f"{script}; return follow()") == "away"
         wait_until(lambda: self.node.metric("aurora_http_connects") == 0, LEAVING_S, "no sockets")
 
-    def gather_before_describing(self):
-        """Chromium often evicts a page that has called addIceCandidate(), even if it closes the
-        connection in `pagehide`. So this puts all candidates into the descriptions."""
-        assert self.run("""
-            const { prototype } = RTCPeerConnection, { setLocalDescription } = prototype;
-            prototype.setLocalDescription = async function (...given) {
-              await setLocalDescription.apply(this, given);
-              while (this.iceGatheringState !== 'complete')
-                await new Promise((resolve) => { this.onicegatheringstatechange = resolve; });
-            };""") is None
-
     def back(self):
         assert self.run("") is True, "the page did not come from the back/forward cache"
 
@@ -120,7 +109,6 @@ def test_a_page_leaves_by_a_link_and_returns_with_its_listeners(tab, cluster):
         friend.start_heartbeat()
         assert friend.receive(timeout=0) is None  # starts to collect messages
         wait_listed(node, "friend")
-        tab.gather_before_describing()
         assert tab.run("""
             window.client = await start('page');
             window.caller = await start('caller');
@@ -161,6 +149,29 @@ def test_a_page_leaves_by_a_link_and_returns_with_its_listeners(tab, cluster):
             log = tab.run("return log")
             assert log == ["rejoined room", "direct", "to all", "call from caller"]
             assert requests.delete(node.url("/v1/peers/newcomer"), timeout=TIMEOUT_S).ok
+
+
+def test_a_page_is_cached_after_candidates_in_messages_and_in_descriptions(tab):
+    assert tab.run("""
+        (await start('page')).on('connection', ({ channel }) => { window.incoming = channel; });
+        window.outgoing = await (await start('caller')).connect('page');
+        const candidate = new RTCIceCandidate({
+          candidate: 'candidate:1234567 1 tcp 1 127.0.0.1 9 typ host tcptype active', sdpMid: '0',
+        });
+        const event = new RTCPeerConnectionIceEvent('icecandidate', { candidate });
+        outgoing.connection.dispatchEvent(event);
+    """) is None
+    tab.wait_for("window.incoming?.connection.remoteDescription.sdp.includes('candidate:1234567')")
+    assert tab.run("""
+        const { connection } = outgoing;
+        await new Promise((resolve) => {
+          connection.onsignalingstatechange = () =>
+            connection.signalingState === 'stable' && resolve();
+          connection.dispatchEvent(new Event('negotiationneeded'));
+        });
+    """) is None
+    tab.leave()
+    tab.back()
 
 
 def test_leaving_affects_each_kind_of_peer_like_closing_the_page(tab, cluster):
