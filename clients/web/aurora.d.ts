@@ -686,7 +686,8 @@ export interface Room {
   /**
    * Sends JSON, or bytes of any size, to the members that have joined, including those that were
    * lost in the last minute. Resolves with their IDs once all have it. Otherwise, it rejects, and
-   * the error's `memberIds` names the others. Messages of up to 32 KiB keep their order.
+   * the error's `memberIds` names the others. Messages of up to 32 KiB keep their order, and may
+   * overtake larger ones and any `Blob`.
    */
   send(data: unknown, options?: RoomSendOptions): Promise<string[]>;
   /** Sets the function that handles the members' requests. */

@@ -15,7 +15,8 @@ export interface JoinRoomOptions extends RoomOptions {
 
 /**
  * Joins the room with this secret name, and keeps one channel to each other member. Anybody who
- * knows or guesses the name can join, so use `crypto.randomUUID()`.
+ * knows or guesses the name can join, so use `crypto.randomUUID()`. It resolves before any member
+ * has connected, so greet the others in a `join` listener.
  * @param site the URL of a public site or a node, or several
  */
 export function joinRoom(site: string | string[], name: string,
