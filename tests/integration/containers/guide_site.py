@@ -55,6 +55,10 @@ def guide_service(host: Host, name: str, index: int = 0) -> Service:
 
 def up(host: Host, project: str, services: dict[str, Service], **more: Any) -> None:
     host.write(f"/opt/{project}/compose.yaml", json.dumps({"services": services, **more}))
+    if "traefik" in services and len(services) > 1:
+        # Traefik lists the containers before it subscribes to events, and misses those in between.
+        host.do(f"cd /opt/{project}; docker compose up -d -t 0 traefik", 400)
+        expect(lambda: host.get("http://127.0.0.1:8080/api/rawdata")[0], 200)
     host.do(f"cd /opt/{project}; docker compose up -d -t 0", 400)
 
 
