@@ -46,5 +46,7 @@ def await_healthy(host: Host, node: str, count: int) -> set[str]:
 
 def token_ids(host: Host, aurora: str) -> set[str]:
     """Returns the tokens with the name `web`. `aurora` is a command line for an administrator."""
-    tokens = json.loads(host.do(f"{aurora} token list --json"))["tokens"]
+    output = host.do(f"{aurora} token list --json")
+    assert output.startswith("{"), output
+    tokens = json.loads(output)["tokens"]
     return {token["id"] for token in tokens if token.get("name") == "web"}

@@ -73,6 +73,8 @@ class Kubernetes:
                       for number in range(1, count + 1)]
         for host in self.hosts:
             host.variables["PATH"] += "".join(f":{program.parent}" for program in programs)
+            # Over WebSocket, `kubectl exec` can discard the output of a command that is quick.
+            host.variables["KUBECTL_REMOTE_COMMAND_WEBSOCKETS"] = "false"
         self.first = self.hosts[0]
         self.first.start_engine()
         self.first.web_image("localhost/web")
