@@ -341,8 +341,11 @@ def test_every_current_javascript_test_is_recognized(runner: Any) -> None:
     for path in (ROOT / "tests/web").glob("*.test.mjs"):
         text = path.read_text(encoding="utf-8")
         # A wrapper that passes on its `title` is not a test itself.
-        titles = re.findall(r"^ *test\w*\(\s*['\"`](?!\$\{title\})", text, re.M)
-        assert len(web_changes.tests_of(text)) == len(titles) > 0, path.name
+        titles = list(re.finditer(r"^ *test\w*\(\s*['\"`](?!\$\{title\})", text, re.M))
+        tests = web_changes.tests_of(text)  # a loop counts as one test, whatever it contains
+        missed = [text.count("\n", 0, title.start()) + 1 for title in titles
+                  if not any(test.start <= title.start() < test.end for test in tests)]
+        assert titles and not missed, f"{path.name}, lines {missed}"
 
 
 # --- Selecting clients ---
