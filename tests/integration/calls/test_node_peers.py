@@ -31,7 +31,7 @@ pytestmark = pytest.mark.extended("needs root, npm, coturn and browsers", minute
 
 SOURCES = Path(__file__).resolve().parent / "node_peers"
 WRTC = "@roamhq/wrtc"
-OTHERS = ["werift", "node-datachannel/polyfill"]
+WERIFT, NODE_DATACHANNEL = "werift", "node-datachannel/polyfill"
 BROWSERS = ["chromium", "firefox"]
 KINDS = [*BROWSERS, "python"]
 TURN_SECRET = "north"
@@ -131,7 +131,7 @@ def stage(shared_lab: Lab) -> Iterator[Stage]:  # noqa: F811
 
 
 PAIRS = [(WRTC, kind) for kind in KINDS]
-PAIRS += [in_release_check(package, browser) for package in OTHERS for browser in BROWSERS]
+PAIRS += [in_release_check(WERIFT, browser) for browser in BROWSERS]
 
 
 @pytest.mark.parametrize("package, other", PAIRS)
@@ -139,12 +139,12 @@ def test_program_calls(stage: Stage, package: str, other: str) -> None:
     callee = stage.start(other, "callee")
     stage.play(caller=package)
     seen = callee()
-    if package == "werift":  # the other side takes its close() for a lost peer
+    if package != WRTC:  # the other side may take its close() for a lost peer
         seen["close_reason"] = None
     assert seen == RESULTS["callee"]
 
 
-@pytest.mark.parametrize("package", [WRTC, *map(in_release_check, OTHERS)])
+@pytest.mark.parametrize("package", [WRTC, in_release_check(WERIFT)])
 def test_global_class_works_too(stage: Stage, package: str) -> None:
     stage.start("chromium", "callee")
     stage.play(caller=f"global:{package}")
@@ -160,9 +160,20 @@ def test_burst_crosses_a_room_with_a_password(stage: Stage, package: str, other:
     stage.play(echo=other, burst=package)
 
 
-@pytest.mark.parametrize("package", [WRTC, *map(in_release_check, OTHERS)])
+@pytest.mark.parametrize("package", [WRTC, in_release_check(WERIFT)])
 def test_closing_the_connection_closes_its_channels(stage: Stage, package: str) -> None:
     stage.play(hangup=package)
+
+
+@pytest.mark.release_check("a further package")
+@pytest.mark.parametrize("test, others", [
+    *((test, [browser]) for browser in BROWSERS for test in (
+        test_program_calls, test_program_answers, test_burst_crosses_a_room_with_a_password)),
+    (test_global_class_works_too, []), (test_closing_the_connection_closes_its_channels, []),
+], ids=lambda value: getattr(value, "__name__", None) or "".join(value))  # fmt: skip
+def test_node_datachannel(stage: Stage, test: Callable[..., None], others: list[str]) -> None:
+    """This is a test of its own, so that tests/retried.txt lists no other package."""
+    test(stage, NODE_DATACHANNEL, *others)
 
 
 @pytest.mark.release_check("repeats what the other tests check once")
