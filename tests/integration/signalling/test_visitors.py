@@ -7,6 +7,7 @@ import time
 
 import pytest
 
+from harness import wait_until
 from signalling_site import ANN, BOB, PATHS, TIMEOUT_S, SignallingSite
 from signalling_site import announce, handshake_status, peerjs, receive, send, trystero, yjs
 from visitor_site import WIDEST
@@ -196,6 +197,9 @@ async def test_throttled_page_keeps_its_connection_and_id(cluster):
         page = await peerjs(site.visitor(ANN), "a")
         await send(page, type="HEARTBEAT", padding="x" * 1_310_000)
         await send(page, type="OFFER", dst="a", payload=1)
+        # An earlier pong would be read together with the offer.
+        await asyncio.to_thread(wait_until, lambda: site.node.metric("aurora_http_paced_total"),
+                                TIMEOUT_S, "the page is throttled")  # fmt: skip
         await peerjs(site.visitor(BOB), "a", "other", "ID-TAKEN")
         assert (await receive(page))["type"] == "OFFER"
 
