@@ -214,9 +214,10 @@ export class Negotiation {
 
   /** Chromium records each place in the code that gives a connection candidates, but close() clears
    * only the last one. A second place would keep the page out of the back/forward cache.
-   * @param {'addIceCandidate' | 'setRemoteDescription'} method @param {any} argument */
+   * @param {'addIceCandidate' | 'setRemoteDescription'} method @param {object} argument
+   * @returns {Promise<void>} */
   #pass(method, argument) {
-    return this.connection[method](argument);
+    return /** @type {any} */ (this.connection)[method](argument);
   }
 
   async #offerIfNeeded() {
