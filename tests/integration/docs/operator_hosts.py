@@ -22,6 +22,8 @@ for word; do
     update | install | -y | curl | bind9-dnsutils | python3 | make | gcc | nftables) ;;
     *)
         cp -r "/var/packages/$word/." /etc
+        # A unit in /etc cannot be masked.
+        test "$word" != coturn || mv /etc/systemd/system/coturn.service /run/systemd/system
         systemd-sysusers --inline "u $word"
         install -d -o "$word" "/var/lib/$word" "/run/$word"
         systemctl daemon-reload
