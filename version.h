@@ -5,7 +5,7 @@
  * differ. */
 #pragma once
 
-#define AURORA_VERSION "1.11.0"
+#define AURORA_VERSION "2.0.0"
 
 /* Prints the output of --version: "aurora 1.2.0 (0b120a0)", or without the commit if it is unknown.
  * Scripts read the second word. */

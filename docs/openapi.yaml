@@ -2,7 +2,7 @@
 openapi: 3.0.3
 info:
   title: Aurora
-  version: 1.11.0
+  version: 2.0.0
   description: >-
     Aurora lets browsers and programs find each other, and connect directly.
     Every node serves this API from its own copy of the registry;

@@ -35,6 +35,7 @@ RELEASES = [
     Release("1.8.0", "efbf47def0e49d8aa164f6b87bf3a6e28b874d8f"),
     Release("1.9.0", "a90cc1d9170adf9ec9cbd5f311bed44d99431336"),
     Release("1.10.0", "7a444a8e79bb504cfdb829f0cb081461c27e8df4"),
+    Release("1.11.0", "9a82f8afea8fae13e20a4de8ef5549115e84cfb7"),
 ]
 TODAY = Release("today", "")
 PROGRAMS = ("aurora-node", "aurora")
