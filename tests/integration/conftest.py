@@ -29,6 +29,8 @@ from drivers import Driver  # noqa: E402
 # pytest names its temporary folder after the user. A long name would not leave room for the paths
 # of Unix sockets, and a space would split LD_PRELOAD.
 os.environ["LOGNAME"] = str(os.geteuid() or "root")
+# Any other release would be compiled in the middle of a run, and delay the other tests' timers.
+releases.buildable = releases.TESTED
 
 
 def pytest_configure(config):
@@ -259,7 +261,6 @@ def pytest_runtest_setup(item):
     if item.get_closest_marker("release_check") and not item.get_closest_marker("extended"):
         pytest.fail("without the marker `extended`, `make test` runs this `release_check` test",
                     pytrace=False)
-    releases.refuses_intermediate = not item.get_closest_marker("release_check")
 
 
 def parameters_of(item):
@@ -284,9 +285,6 @@ def reason_for_release_check(item):
         return None
     if item.path.parent.name in RARELY_CHANGED and item.path.stem not in RUN_IN_CI:
         return "tests code that rarely changes"
-    if any(isinstance(value, releases.Release) and value in releases.INTERMEDIATE
-           for value in parameters_of(item).values()):  # fmt: skip
-        return "builds an intermediate release"
     return None
 
 

@@ -8,7 +8,7 @@ import pathlib
 import shutil
 import subprocess
 import tempfile
-from typing import List, NamedTuple
+from typing import List, NamedTuple, Sequence
 
 import pytest
 
@@ -39,15 +39,19 @@ RELEASES = [
 ]
 TODAY = Release("today", "")
 PROGRAMS = ("aurora-node", "aurora")
-# CI builds only the oldest and the latest release. The release check has the tests of these.
-INTERMEDIATE = RELEASES[1:-1]
-refuses_intermediate = False  # conftest.py sets this for the tests of CI
+# A cluster can be upgraded from this release, and rolled back to it. Its clients keep working.
+PREVIOUS = RELEASES[-1]
+# Only for tests of the errors about a node or client that is too old. It has protocol 8.
+TOO_OLD = next(release for release in RELEASES if release.version == "1.5.0")
+TESTED = (PREVIOUS, TOO_OLD)
+# conftest.py limits this to TESTED. Benchmarks and tests/releases/make may build any release.
+buildable: Sequence[Release] = RELEASES
 
 
 def rolling_steps(old: Release) -> List[Release]:
     """Returns the releases that a cluster of `old` goes through in an upgrade test. A rollback is
     supported only to the previous release."""
-    return [TODAY, old] if old == RELEASES[-1] else [TODAY]
+    return [TODAY, old] if old == PREVIOUS else [TODAY]
 
 
 def run(words: List[str], folder: pathlib.Path, when_not: str, **more: str) -> None:
@@ -93,8 +97,8 @@ def program(
     needs the marker `extended`. Comparisons of speed or memory need `is_optimised`."""
     if release == TODAY:
         return BUILD / name
-    if release in INTERMEDIATE and refuses_intermediate:
-        pytest.fail(f"a test that builds {release.version} needs the marker `release_check`")
+    if release not in buildable:
+        pytest.fail(f"tests do not build {release.version}; use PREVIOUS, TOO_OLD or saved data")
     if not (ROOT / ".git").exists():
         pytest.skip("releases are built from the git history, and this tree has none")
     kept = BUILD / "releases" / (release.commit + ("-O2" if is_optimised else "")) / name
