@@ -49,3 +49,10 @@ def test_token_is_readable(saved: Path) -> None:
 def test_block_in_node_conf_is_recognized(saved: Path) -> None:
     assert "\nadvertise = 203.0.113.1\n" in (saved / "node.conf").read_text()
     assert not re.search(r"(?m)^\w", output_of(saved, "node_user_lines"))
+
+
+@pytest.mark.parametrize("path", sorted(ROOT.glob("tests/releases/*/public/site-addresses")),
+                         ids=lambda path: path.parts[-3])  # fmt: skip
+def test_addresses_of_the_site_become_servers_for_failover(path: Path) -> None:
+    at_another_host = 'source "$HERE/failover.bash"; public_ip=203.0.113.2; failover_servers'
+    assert output_of(path.parent, at_another_host) == "server 203.0.113.1 203.0.113.1:443"

@@ -27,6 +27,7 @@ from test_saved_data import (RELEASES, Said, contains, put_entries, set_clock,  
 import situations  # test_saved_data has added its folder to the path
 import situations_1_9
 import situations_1_10
+import situations_1_11
 from journals import peer_path
 from situations import TIMEOUT_S
 
@@ -312,21 +313,20 @@ def test_saved_uses_of_tokens_last_a_day(load: Load, hours: int, is_warning: boo
 @pytest.mark.usefixtures("own_network")
 @pytest.mark.parametrize("released", [
     "neither",
-    *(pytest.param(each, marks=pytest.mark.extended("builds an earlier release"))
+    *(pytest.param(each, marks=pytest.mark.extended("builds the previous release"))
       for each in ("sender", "recipient")),
 ])  # fmt: skip
 def test_saved_uses_of_tokens_reach_another_node_in_note_235(
-    load: Load, cluster: Cluster, samples: pathlib.Path, released: str
+    load: Load, cluster: Cluster, released: str
 ) -> None:
-    """`released` is the node that runs the sample's release."""
-    (release,) = (each for each in releases.RELEASES if each.version == samples.parent.name)
+    """`released` is the node that runs the previous release."""
     node, said = load("used_tokens")
     saved = situations_1_10.saved_uses(node)
     node.options += ["--access", "write"]
     if released == "sender":
-        node.program = releases.program(release)
+        node.program = releases.program(releases.PREVIOUS)
     if released == "recipient":
-        cluster.program = releases.program(release)
+        cluster.program = releases.program(releases.PREVIOUS)
     new = cluster.add("new", seeds=[node.start()], prefix=node.prefix)
     cluster.wait_all_alive()
     wait_until(lambda: situations_1_10.saved_uses(new) == saved, NOTE_TIMEOUT_S, "it has arrived")
@@ -351,3 +351,20 @@ def test_saved_calls_are_still_counted(load: Load) -> None:
     wait_until(lambda: "calls_last_day" in node.status(), TIMEOUT_S, "the samples are read")
     status = node.status()
     assert contains(status["calls_last_day"], said["calls"]) and "calls_last_hour" not in status
+
+
+# --- What 1.11.0 added ---
+
+
+@pytest.mark.parametrize(
+    "samples", sorted(path.parts[-3] for path in RELEASES.glob("*/situations/signalling_token")),
+    indirect=True)  # fmt: skip
+@pytest.mark.uses_addons
+def test_saved_token_keeps_its_permission_for_signalling(load: Load) -> None:
+    node, said = load("signalling_token")
+    node.options += ["--access", "all"]
+    node.start().session.headers["X-Api-Key"] = said["tokens"]["admin"]
+    check_tokens_are_listed(node.wait_converged(), said)
+    statuses = [asyncio.run(situations_1_11.signalling_status(node, said["tokens"][name]))
+                for name in ("page", "reader")]  # fmt: skip
+    assert statuses == [101, 403]
