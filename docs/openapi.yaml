@@ -1599,8 +1599,7 @@ components:
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     TooLarge:
       description: >-
-        The body exceeds 64 KiB, a message 1 MiB, the metadata 8 KiB (less with older releases; see
-        docs/reference/compatibility.md), or the rest of the record its limit
+        The body exceeds 64 KiB, a message 1 MiB, the metadata 8 KiB, or the rest of the record its limit
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     WrongType:
       description: The request's content type is not JSON
@@ -1736,7 +1735,7 @@ components:
         address_is_fallback: {type: boolean, description: Lets a node on the same machine choose the address as if it were missing}
         health_is_fallback: {type: boolean, description: Applies the health in `health_report` only if the peer does not exist}
         maintenance_is_fallback: {type: boolean, description: Applies the maintenance in `health_report` only if the peer does not exist}
-        ip: {type: string, description: "An alias of `address`, for older clients"}
+        ip: {type: string, description: "An alias of `address`"}
         port: {type: integer, minimum: 0, maximum: 65535, description:
             "The peer's port, or 0 if it accepts no connections"}
         archetypes: {type: array, nullable: true, maxItems: 16, items: {type: string, minLength: 1, maxLength: 64}, description:

@@ -29,10 +29,9 @@ MEANINGS = {
                   "[new address](addresses.md#roaming-and-dhcp)",
     "certificate.out_of_time": "the TLS certificate has expired or is not valid yet",
     "cluster.incompatible": "some members run "
-                            "[incompatible releases](compatibility.md#older-releases)"
-                            "; install the same release on all nodes",
-    "service.too_large": "a static service's large metadata exceeds the cluster's quota, or a "
-                         "member has an [older release](compatibility.md#older-releases)",
+                            "[incompatible releases](compatibility.md#supported-releases)"
+                            "; the message names one, and the release to install",
+    "service.too_large": "a static service's large metadata exceeds the cluster's quota",
     "consul.name_conflict": "two sites define the same Traefik router, service or middleware, "
                             "and [the older one keeps it](consul.md#one-definition-for-each-name)",
     "consul.label_replaced": "a container gets [another instance's Traefik labels]"

@@ -9,6 +9,7 @@ import pytest
 
 import manual
 from markdown_links import exists, links, prose
+from releases import PREVIOUS, RELEASES
 
 pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
 
@@ -76,11 +77,11 @@ def test_index_lists_every_page():
     assert set(manual.pages()) - {index, *(manual.DOCS / link for link in links(index))} == set()
 
 
-def test_only_the_compatibility_page_names_older_releases():
-    """The protocol's specification and the benchmarks have to name them too."""
-    release = re.compile(r"(?:[Rr]eleases?|older than|\sversion|runs|before)\s[01]\.[1-5]\b")
-    allowed = {manual.DOCS / f"{name}.md" for name in (
-        "reference/compatibility", "reference/earlier-releases", "reference/performance")}
+def test_only_the_compatibility_page_names_releases_before_the_previous_one():
+    """The protocol's specification has to name them too, for the formats that they stored."""
+    older = "|".join(re.escape(each.version) for each in RELEASES[: RELEASES.index(PREVIOUS)])
+    release = re.compile(rf"(?<![\w.])(?:{older})(?!\.?\d)")
+    allowed = {manual.DOCS / "reference/compatibility.md"}
     allowed.update(manual.DOCS.glob("internals/protocol-*.md"))
     for page in {ROOT / "README.md", manual.DOCS / "openapi.yaml", *manual.pages()} - allowed:
         assert not release.findall(page.read_text(encoding="utf-8")), page
