@@ -12,10 +12,9 @@ import subprocess
 import pytest
 import requests
 
-from harness import AURORA, NODE, aurora, environment, own_user_name, secret_file, wait_until
-from releases import RELEASES, program
+from harness import AURORA, aurora, environment, own_user_name, secret_file, wait_until
 
-pytestmark = pytest.mark.extended("builds older releases")
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
 
 
 @pytest.fixture
@@ -316,29 +315,3 @@ def test_a_node_says_when_it_is_open_to_all(cluster):
     node = cluster.add("n0", ["--http", "0.0.0.0:0"])
     wait_said(node, "access.open")
     assert "access.open" not in cluster.add("n1").log()
-
-
-@pytest.mark.release_check("builds an intermediate release")
-def test_nodes_of_the_release_before_understand_revocations_and_mind_no_list(start, cluster):
-    """Release 1.1.0 knows revocations, but no token list."""
-    old = program(RELEASES[1])
-    cluster.options += ["--log-format", "text"]
-    [first] = start("all")
-    tokens = [token_of(first, "read", more=("--name", f"t{number}")) for number in range(3)]
-    aurora("token", "revoke", tokens[0], "--data", first.data)
-    cluster.program = old
-    second = cluster.add("n1")
-
-    def refuses(node, *which):
-        return [ask(node, "GET", "/discover", token) == 401 for token in tokens] == [*which]
-
-    wait_until(lambda: refuses(second, True, False, False), 10, "it learns what was revoked")
-    aurora("token", "revoke", tokens[1], "--data", second.data)
-    wait_until(lambda: refuses(first, True, True, False), 5, "the new one hears it of the old one")
-    aurora("token", "revoke", tokens[2], "--data", first.data)
-    wait_until(lambda: refuses(second, True, True, True), 5, "and the old one of the new one")
-    assert not [line for line in second.log().splitlines() if " warning " in line]
-    second.replace(NODE)
-    wait_until(lambda: listed(second).keys() == {"t0", "t1", "t2"}, 10, "it lists them")
-    assert all(token["revoked"] for token in listed(second).values())
-    assert refuses(second, True, True, True)

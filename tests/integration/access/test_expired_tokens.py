@@ -6,7 +6,6 @@ import os
 import pytest
 
 from harness import aurora, secret_file, wait_until
-from releases import RELEASES, program
 from test_saved_data import set_clock  # noqa: F401 (a fixture)
 
 TIMEOUT_S = 30
@@ -119,23 +118,3 @@ def test_any_node_reports_lists_and_revokes_an_expired_token(site):
     assert site.revoke(second, tokens["for 90d"]["id"]) == 200
     for node in (first, second):
         wait_warning(node, None)
-
-
-@pytest.mark.extended("builds an older release")
-@pytest.mark.release_check("builds an intermediate release")
-def test_a_node_of_1_9_0_skips_the_last_uses_in_its_file_and_in_notes(site):
-    first = site.node
-    first.stop()
-    site.set_time(88 * DAY_S)
-    first.start()
-    second = site.add("n1")
-    site.cluster.wait_all_alive()
-    assert use(first, site.page) == 200
-    wait_until(lambda: "\nused " in (second.data / "tokens").read_text(), TIMEOUT_S, "it is saved")
-    first.stop()
-    second.replace(program(next(one for one in RELEASES if one.version == "1.9.0")))
-    first.start()
-    site.cluster.wait_all_alive()
-    for node in (first, second):
-        wait_until(lambda: use(node, site.page) == 200, TIMEOUT_S, "the token works")
-    assert set(site.listed(second)) >= {"for 90d", "for 400d"}

@@ -14,9 +14,8 @@ import requests
 
 from clients import Client, at_work
 from harness import NODE, Cluster, Node, aurora, wait_until
-from releases import RELEASES, program
 
-pytestmark = pytest.mark.extended("builds older releases", minutes=2)
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for", minutes=2)
 
 LOOKS_S = 10  # nodes check their key file five times in this period
 
@@ -223,18 +222,14 @@ def test_key_status_leads_through_the_change(cluster):
     assert not any(key in status(nodes[0], "--json") for key in (old, new))
 
 
-@pytest.mark.release_check("builds an intermediate release")
-def test_key_status_names_nodes_that_are_cut_off_gone_stopped_or_old(cluster):
+def test_key_status_names_nodes_that_are_cut_off_gone_or_stopped(cluster):
     old, new = new_key(), new_key()
     cluster.options += ["--probe-interval", "0.2", "--suspicion-min", "0.5"]
-    cluster.program = program(RELEASES[1])
-    started(cluster, old)
-    cluster.program = NODE
     for name in ("late", "gone", "stopped", "n4", "n5"):
         path = put(cluster.folder / f"{name}.keys", old)
         cluster.add(name, ["--key-file", str(path)])
     cluster.wait_all_alive()
-    _, late, gone, stopped, *others = cluster.nodes
+    late, gone, stopped, *others = cluster.nodes
     gone.kill()
     assert stopped.stop() == 0
     for node in others:
@@ -243,7 +238,6 @@ def test_key_status_names_nodes_that_are_cut_off_gone_stopped_or_old(cluster):
         take_by_itself(node, new, old)
     wait_until(lambda: others[0].members()["late"] == "dead", 20, "the late one is cut off")
     lines = {line.split()[0]: line for line in status(others[0]).splitlines() if line}
-    assert "release 1.1.0 does not report its keys" in lines["n0"]
     assert "does not respond" in lines["gone"] and "it was stopped" in lines["stopped"]
     assert lines["late"].endswith(f" {fingerprint(late, 0)}")
     assert "lack it: late." in lines["Next:"] and "key file from n4 to them." in lines["Next:"]

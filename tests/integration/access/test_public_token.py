@@ -12,7 +12,6 @@ import websockets
 
 from harness import AURORA, aurora, ended, environment, wait_until
 from visitor_site import PAGE, WIDEST, Site, description
-from releases import RELEASES, program
 
 ANN, BOB, EVE = "198.51.100.1", "198.51.100.2", "203.0.113.66"
 OPEN_ROUTES = {
@@ -137,7 +136,7 @@ def test_only_a_visitor_is_reported_as_one(cluster):
         assert response.status_code == 200 and "visitor" not in response.json()
 
 
-def test_a_public_token_has_no_scope_that_an_older_node_could_honour(cluster):
+def test_a_public_token_has_its_permissions_in_a_separate_claim(cluster):
     site = Site(cluster)
     claims = json.loads(base64.urlsafe_b64decode(site.page.split(".")[1] + "=="))
     assert "scope" not in claims and claims["public_scope"] == " ".join(PAGE)
@@ -404,28 +403,6 @@ async def test_a_departed_recipient_is_unknown_if_the_token_may_read(cluster, pe
         assert await page.status("send", to="worker", data=1) == 403
 
 
-# --- Older nodes ---
-
-
-@pytest.mark.extended("builds an older release")
-@pytest.mark.release_check("builds an intermediate release")
-async def test_a_node_of_1_8_0_grants_the_token_nothing_and_protects_visitors(cluster):
-    async with Site(cluster) as site:
-        cluster.program = program(next(one for one in RELEASES if one.version == "1.8.0"))
-        old = site.add("old")
-        cluster.wait_all_alive()
-        visitor = site.visitor(ANN, node=old)
-        assert visitor.register("visitor-a").status_code == 401
-        assert visitor.request("GET", "/discover").status_code == 401
-
-        assert site.visitor(ANN).register("visitor-a").status_code == 200
-        ordinary = site.visitor(EVE, site.token(*PAGE[1:]), old)
-        assert ordinary.remove("visitor-a").status_code == 401
-
-        assert old.get("/v1/peers/reader/messages").status_code == 200
-        page = await site.visitor(ANN, site.token(*WIDEST)).page("visitor-b")
-        assert await page.status("send", to="reader", data=1) == 503
-        assert old.get("/v1/peers/reader/messages").json()["messages"] == []
 
 
 async def test_a_visitor_cannot_register_traefik_labels(cluster):

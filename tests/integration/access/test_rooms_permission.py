@@ -7,7 +7,6 @@ import time
 
 import pytest
 
-from releases import RELEASES, program
 from visitor_site import PAGE, WIDEST, Site
 
 ANN, BOB, EVE = "198.51.100.1", "198.51.100.2", "203.0.113.66"
@@ -135,17 +134,3 @@ async def test_no_route_log_or_file_reveals_a_rooms_name(cluster):
                 assert SECRET not in node.get(path).text, path
         for path in cluster.folder.rglob("*"):
             assert not path.is_file() or SECRET.encode() not in path.read_bytes(), path
-
-
-@pytest.mark.extended("builds an older release")
-@pytest.mark.release_check("builds an intermediate release")
-async def test_a_node_of_1_9_0_ignores_the_permission_and_keeps_the_token(cluster):
-    async with Site(cluster) as site:
-        token = site.token(*PAGE, "rooms")
-        site.node.replace(program(next(one for one in RELEASES if one.version == "1.9.0")))
-        assert site.node.get("/v1/status").json()["version"].startswith("1.9.0")
-        rights = [one["rights"] for one in site.node.get("/v1/tokens").json()["tokens"]]
-        assert any("rooms" in one.split() for one in rights)
-        page = await site.visitor(ANN, token).page("visitor-a")
-        assert await page.status("join", group=ROOM) == 200
-        assert await page.status("publish", group=ROOM, data=1) == 403

@@ -11,10 +11,9 @@ import re
 import pytest
 import websockets
 
-from harness import aurora, secret_file, wait_until
-from releases import RELEASES, program
+from harness import aurora, secret_file
 
-pytestmark = pytest.mark.extended("builds older releases", minutes=2)
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for", minutes=2)
 
 UPGRADE = (
     "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
@@ -269,17 +268,3 @@ async def test_a_pattern_allows_every_way_of_reaching_its_peers(cluster, right):
             await client.send(json.dumps({"type": kind, "to": "bob", "from": "mia", "data": 1}))
         while len(stage.received) < len(probes) + 2:
             await stage.settle()
-
-
-@pytest.mark.release_check("builds an intermediate release")
-def test_an_older_node_lets_a_token_with_a_pattern_send_nothing(cluster):
-    release = program(RELEASES[3])
-    stage = Stage(cluster)
-    old = cluster.add("old", stage.node.options, [stage.node])
-    old.session.headers.update(stage.node.session.headers)
-    old.replace(release)
-    limited = {"headers": {"X-Api-Key": stage.token("read", "send:echo")}}
-    wait_until(lambda: old.get("/v1/peers", **limited).ok, 10, "the old node accepts the token")
-    for path in ("/v1/ask?archetype=echo", "/v1/peers/bob/messages", "/at/echo/", "/v1/groups/g"):
-        assert old.post(path, 1, **limited).status_code == 403, path
-    wait_until(lambda: "send:echo" in old.get("/v1/tokens").text, 10, "the token is listed there")

@@ -179,14 +179,12 @@ def rotate_key(world):
         world.enter("server", "sudo aurora key status", [])
 
 
-def roll_back(machine, address):
-    """Runs the last release on the machine, with the setting that the manual asks for."""
+def roll_back(machine):
+    """Runs the previous release on the machine."""
     machine.sh("systemctl stop aurora")
-    shutil.copy(releases.program(releases.RELEASES[-1]), machine.folder / "usr/local/bin")
-    config = "/etc/aurora/node.conf"
-    machine.sh(f"grep -q ^advertise {config} || echo advertise = {address} >>{config}")
+    shutil.copy(releases.program(releases.PREVIOUS), machine.folder / "usr/local/bin")
     machine.sh("systemctl start aurora")
-    assert releases.RELEASES[-1].version in machine.sh("aurora-node --version")
+    assert releases.PREVIOUS.version in machine.sh("aurora-node --version")
 
 
 def test_a_household_follows_the_manual(tmp_path):
@@ -210,9 +208,9 @@ def test_a_household_follows_the_manual(tmp_path):
         world.eventually(model)
 
         check, *upgrade = steps_of(UPGRADE)
-        for name, address in zip(world.machines, ("", "192.168.1.20", "10.9.0.55", "172.31.0.5")):
+        for name in world.machines:
             world.eventually(check)
-            roll_back(world.machines[name], address)
+            roll_back(world.machines[name])
             world.follow([(name, *step[1:]) for step in upgrade])
             world.eventually(job)
 

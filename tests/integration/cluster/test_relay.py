@@ -12,7 +12,7 @@ from harness import Cluster, Node, wait_until
 from home_router import INNER, HomeRouter
 from model_server import model_server, serving, shown
 from own_network import own_network  # noqa: F401 (a fixture)
-from releases import RELEASES, TODAY, program
+from releases import PREVIOUS, TODAY, program
 from test_connect import Client, connect
 from test_network import ip, network  # noqa: F401 (a fixture)
 
@@ -38,13 +38,13 @@ def start(
     old: str = "",
 ) -> list[Node]:
     """Starts a hub and two other nodes, which listen at these addresses. The node named `old` is of
-    release 1.2.0."""
+    the previous release."""
     for i, name in enumerate(("hub", "a", "b")):
         options = ["--http", f"10.213.77.{i + 1}:4780"]
         for address in binds[i]:
             options += ["--bind", address]
         prefix = ["ip", "netns", "exec", lan.hosts[i]]
-        cluster.program = program(RELEASES[2] if name == old else TODAY)
+        cluster.program = program(PREVIOUS if name == old else TODAY)
         cluster.add(name, options, [seeds[i - 1]] if i else [], wait=False, prefix=prefix)
     for node in cluster.nodes:
         node.wait_ready()
@@ -79,19 +79,6 @@ async def exchange(a: Node, b: Node) -> None:
     assert (await ann.until("answer"))["data"] == 4
 
 
-async def wait_for_relay(a: Node, b: Node) -> None:
-    """Sends messages until one arrives. Release 1.2.0 sometimes needs longer to find a relay than
-    its first message waits."""
-    sender, recipient = await register(a, "early"), await register(b, "late")
-    wait_until(lambda: "late" in a.peers() and "early" in b.peers(), 10, "they know each other")
-    for _ in range(5):
-        await sender.say("send", to="late", data=0, id="0")
-        if (await sender.hears("sent", "error"))["type"] == "sent":
-            await recipient.until("message")
-            return
-    raise AssertionError("no relay was found")
-
-
 def request(a: Node, b: Node) -> None:
     """Checks that one node passes requests on to an HTTP server behind a worker of another one."""
     with model_server("llama") as server, serving(b, "pc", server.url):
@@ -124,19 +111,14 @@ async def test_a_node_with_ipv4_and_one_with_ipv6(lan: Any, cluster: Cluster) ->
 
 
 @pytest.mark.parametrize("which", ["hub", "a"])
-@pytest.mark.release_check("builds an intermediate release")
-async def test_a_node_of_the_last_release(lan: Any, cluster: Cluster, which: str) -> None:
-    """Two nodes (spokes) reach each other only through a third (the hub). A spoke of the last
-    release works like a new one. A hub of that release does not relay, but keeps the spokes from
-    being declared dead."""
+async def test_a_node_of_the_previous_release(lan: Any, cluster: Cluster, which: str) -> None:
+    """Two nodes (spokes) reach each other only through a third (the hub)."""
     lan.isolate([1], [2])
     binds = [[f"10.213.77.{i}:4747"] for i in (1, 2, 3)]
     nodes = start(cluster, lan, binds, ["10.213.77.1:4747"] * 2, old=which)
-    if which == "a":
-        await wait_for_relay(*nodes[1:])
-        await exchange(*nodes[1:])
+    await exchange(*nodes[1:])
+    request(*nodes[1:])
     for node in nodes:
-        wait_until(lambda node=node: node.metric(PROBES) > 20, 30, "it has probed all")
         assert set(node.members().values()) == {"alive"}
         assert not node.said("member.dead")
 

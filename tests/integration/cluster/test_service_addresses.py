@@ -9,14 +9,16 @@ import shutil
 import socket
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 from aurora_p2p import AuroraP2PClient, Identity
 
-from harness import BUILD, Cluster, aurora, ended, free_port, run, secret_file, wait_until
+from harness import (BUILD, DEFAULT_CLUSTER, Cluster, aurora, ended, free_port, run, secret_file,
+                     wait_until)  # fmt: skip
 from own_network import own_network  # noqa: F401  (fixture)
-from releases import RELEASES, program
 from running import Running
+from test_saved_data import set_clock, snapshot, with_clock_at  # noqa: F401  (fixture)
 
 pytestmark = pytest.mark.extended("needs root")
 
@@ -37,7 +39,11 @@ def lan(own_network, tmp_path):  # noqa: F811
             run(*prefix, "ip", "link", "set", "lan", "up")
         with contextlib.closing(Cluster(tmp_path, ["--nearby", "off"])) as cluster:
             options = ["--bind", f"{THERE}:0", "--http", f"{THERE}:0"]
-            yield cluster, lambda **more: cluster.add("there", options, prefix=enter, **more)
+
+            def add_other(prefix=(), **more):
+                return cluster.add("there", options, prefix=[*enter, *prefix], **more)
+
+            yield cluster, add_other
 
 
 @pytest.fixture
@@ -203,17 +209,21 @@ def test_address_follows_the_machine_after_its_node_was_away(lan, tmp_path, even
         assert listed("check_paused") == [None, None if has_key else True]
 
 
-@pytest.mark.release_check("builds an intermediate release")
-def test_check_that_release_1_5_has_accepted_moves_to_the_listed_address(nodes):
-    here, there = nodes
-    current = here.program
-    here.replace(program(RELEASES[5]))
-    wait_until(lambda: len(here.members()) == 2, 20, "the other member")
-    with service("0.0.0.0") as port:
-        assert register(here, port, check={}) == (HERE, False)
-        here.replace(current)
-        wait_until(lambda: there.get(f"/v1/peers/p{port}").json().get("check")
-                   == f"tcp://{HERE}:{port}", 20, "the new target")  # fmt: skip
+def test_check_that_release_1_5_has_saved_moves_to_the_listed_address(lan, set_clock):  # noqa: F811
+    """The sample is from a node of that release at HERE, with another member at THERE. It accepted
+    {"peer_id":"web","port":9000,"check":{}}, and saved the target tcp://127.0.0.1:9000. The
+    snapshot's entries for members were removed."""
+    cluster, add_other = lan
+    sample = Path(__file__).with_name("check_of_1_5_0")
+    (lease,) = snapshot.read((sample / "snapshot").read_bytes())
+    prefix = with_clock_at(lease.wall_ms // 1000 + 5, set_clock)
+    cluster.name = DEFAULT_CLUSTER
+    shutil.copytree(sample, cluster.folder / "here")
+    with service("0.0.0.0", port=9000):
+        cluster.add("here", ["--bind", f"{HERE}:0"], prefix=prefix)
+        there = add_other(prefix=prefix)
+        wait_until(lambda: there.get("/v1/peers/web").json().get("check") == f"tcp://{HERE}:9000",
+                   20, "the new target")  # fmt: skip
 
 
 def test_fallback_address_stays_without_evidence(nodes):

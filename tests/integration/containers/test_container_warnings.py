@@ -7,7 +7,6 @@ from typing import Iterator
 
 import pytest
 
-import releases
 from harness import Cluster, Node, aurora, secret_file, wait_until
 from mock_engine import TIMEOUT_S, Command, MockEngine, compose_labels, mock_engine
 from problem_list import node_problems, wait_problems
@@ -201,24 +200,3 @@ def test_visitor_cannot_forge_a_report(cluster: Cluster) -> None:
         response = node.post("/v1/peers", body, headers={"X-Api-Key": token})
         assert response.status_code == status, response.text
         assert node_problems(node) == expected
-
-
-@pytest.mark.uses_addons
-@pytest.mark.extended("needs an older release")
-@pytest.mark.release_check("builds an intermediate release")
-def test_older_node_hides_a_report_and_passes_it_on(cluster: Cluster, host: Host) -> None:
-    (release,) = (one for one in releases.RELEASES if one.version == "1.9.0")
-    new = cluster.add("n0", STRICT)
-    cluster.program = releases.program(release)
-    old = cluster.add("n1", STRICT)
-    cluster.wait_all_alive()
-    host.engine.run("shop", site("shop", BROKEN["misspelt"][1]))
-    host.follow(old)
-    assert new.get("/v1/catalog/services").ok
-    wait_warnings(new, {"n1-shop": "routes-refused"})
-    for node in old, new.replace(cluster.program).wait_converged():
-        assert list(node.peers()) == ["n1-shop"]
-        assert list(node.get("/v1/catalog/services").json()) == ["shop-web"]
-        assert node_problems(node) == []
-    logged = [line for line in old.log().splitlines() if " warning " in line]
-    assert logged == old.said("cluster.open")

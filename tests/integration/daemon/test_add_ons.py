@@ -4,7 +4,6 @@
 import os
 import pathlib
 import shlex
-import time
 
 import pytest
 import requests
@@ -12,14 +11,13 @@ import requests
 from harness import (AURORA, NODE, Cluster, aurora, ended, environment, free_port, secret_file,
                      wait_until)  # fmt: skip
 from lease_kinds import network  # noqa: F401  (fixture)
-from releases import RELEASES, program
 from running import Running
 from test_asking import serving
 from test_connect import connect
 from test_signalling import Guest
 from test_takeover import keyed, register, serve, wait_for  # noqa: F401  (fixtures)
 
-pytestmark = pytest.mark.extended("builds older releases")
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
 
 ROUTES = {
     "jobs": ["POST /v1/ask", "POST /v1/peers/x/ask", "GET /v1/jobs", "PUT /at/x/y", "GET /to/x/y"],
@@ -39,7 +37,6 @@ TYPES = {
 }
 ALL = list(ROUTES)
 OFF = ["--add-ons", "off"]
-QUICK_S = 4  # a message that no node refuses fails after 5 s
 
 
 def refused_as(node, route):
@@ -234,30 +231,6 @@ def test_accepted_message_follows_a_peer_whose_home_turns_messages_off(cluster):
     restart(home, "--messages", "off")
     cluster.wait_all_alive()
     wait_until(lambda: received(origin, "kai") == ["kept"], 15, "the message is read")
-
-
-@pytest.mark.release_check("builds an intermediate release")
-async def test_older_node_is_refused_quickly_and_keeps_its_messages(cluster):
-    cluster.program = program(next(one for one in RELEASES if one.version == "1.4.0"))
-    old = cluster.add("old")
-    cluster.program = NODE
-    bare = cluster.add("bare", OFF)
-    cluster.wait_all_alive()
-    kai, mia = await connect(bare), await connect(old)
-    await kai.say("register", peer_id="kai", archetypes=["shout"], port=0, protect=False)
-    await kai.hears("registered")
-    wait_known(old, "kai", bare)
-    started = time.monotonic()
-    assert old.post("/v1/ask?archetype=shout", "hi").status_code == 404
-    assert old.post("/to/kai/", "hi").status_code == 404
-    await mia.say("send", to="kai", data="direct", **{"from": "mia"})
-    assert (await mia.hears("error"))["status"] == 504
-    assert old.post("/v1/peers/kai/messages", "kept").json()["state"] == "waiting"
-    assert time.monotonic() - started < QUICK_S
-    await kai.say("goodbye")
-    await kai.hears("ended")  # and no message before it
-    wait_until(lambda: "kai" not in old.peers(), 15, "kai has left")
-    assert received(old, "kai") == ["kept"]
 
 
 def test_discovery_needs_no_add_on(cluster):

@@ -10,9 +10,9 @@ import subprocess
 import pytest
 
 from harness import NODE, run, wait_until
-from releases import RELEASES, program
+from releases import PREVIOUS, program
 
-pytestmark = pytest.mark.extended("builds older releases")
+pytestmark = pytest.mark.extended("builds the previous release")
 
 SEED = 20261226
 DEEPEST = b"[" * 1024 + b"]" * 1024
@@ -222,7 +222,7 @@ def comes_and_goes(node, name):
 
 
 def test_a_rollback_and_a_second_upgrade_lose_nothing(cluster):
-    old = program(RELEASES[-1])
+    old = program(PREVIOUS)
     node = start(cluster)
     bodies = [b'{"n":\n1}\n', b"[\n" + FORGED + b"\n]", DEEPEST]
     ids = [queue(node, "kai", body) for body in bodies]

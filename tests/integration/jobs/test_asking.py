@@ -16,10 +16,9 @@ from pathlib import Path
 import pytest
 
 from harness import AURORA, Node, aurora, free_port, wait_until
-from releases import RELEASES, program
 from running import Running
 
-pytestmark = pytest.mark.extended("builds older releases")
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
 
 
 def ask(node: Node, *words: str, status: int = 0, given: bytes = b"") -> tuple[bytes, str]:
@@ -82,20 +81,6 @@ def test_answers_come_in_packets_if_another_program_has_the_tcp_port(cluster):
 
             wait_until(asks_over_tcp, 10, "jobs go there over TCP")
             assert asker.metric("aurora_channels") == node.metric("aurora_channels") == 1
-
-
-def test_peers_of_a_kind_are_asked_though_others_are_at_a_node_that_knows_no_jobs(cluster):
-    nodes = cluster.start(3)
-    nodes[1].replace(program(RELEASES[1]))
-    cluster.wait_all_alive()
-    for name in ("ann", "eve"):
-        nodes[1].register(name, ["shout", name])
-    with serving(nodes[2], "--archetype", "shout", "--id", "bob", "--", "tr", "a-z", "A-Z"):
-        wait_until(lambda: len(nodes[0].peers()) == 3, 10, "the node knows all three")
-        assert [ask(nodes[0], "shout", "hi")[0] for _ in range(8)] == 8 * [b"HI"]
-        assert [ask(nodes[0], "shout", "--key", str(n), "hi")[0] for n in range(8)] == 8 * [b"HI"]
-        nobody = ask(nodes[0], "ann", "x", status=4)[1]
-        assert "node n1 cannot take jobs until it is upgraded" in nobody
 
 
 def test_a_peer_that_fails_its_jobs_is_unhealthy_until_it_does_one(cluster, tmp_path):

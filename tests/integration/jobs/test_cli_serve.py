@@ -12,11 +12,10 @@ import pytest
 import websockets
 
 from harness import wait_until
-from releases import RELEASES, program
 from running import Running
 from test_connect import connect
 
-pytestmark = pytest.mark.extended("builds older releases")
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
 
 TELLS = 'echo "$AURORA_ID $AURORA_FROM ${AURORA_MESSAGE:+by message}: $(cat)"'
 
@@ -202,15 +201,6 @@ def test_a_requester_sees_what_the_command_does_while_it_works(cluster, tmp_path
         requester.complaints.join(5)
         assert requester.err == ["reads", "bad", "half", "aurora: the job failed on kai: bad"]
         assert not requester.out
-
-
-def test_a_node_that_knows_no_progress_gets_none(cluster):
-    [node] = cluster.start(1)
-    node.replace(program(RELEASES[2]))
-    with kai(node, "echo reads >&2; cat"):
-        requester = Running([node], "--json", "ask", "--to", "kai", "hello")
-        requester.wait_line('"data":"hello"')
-        assert (len(requester.out), requester.process.wait(15)) == (1, 0)
 
 
 async def hesitate(connection):

@@ -4,7 +4,6 @@
 import concurrent.futures
 import contextlib
 import os
-import signal
 import socket
 from collections.abc import Iterator
 from pathlib import Path
@@ -12,12 +11,11 @@ from pathlib import Path
 import pytest
 import requests
 
-from drivers import Make, Refusal, kept, wait_known
+from drivers import Make, kept, wait_known
 from harness import Cluster, Node, wait_until
-from releases import RELEASES, program
 from running import Running
 
-pytestmark = pytest.mark.extended("builds older releases", minutes=2)
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for", minutes=2)
 
 
 @contextlib.contextmanager
@@ -94,63 +92,6 @@ def test_clients_take_their_jobs_along(
         assert {part["from"] for part in parts} == {worker.peer_id}
         parts = "".join(part.get("data") or "" for part in parts)
     assert parts == "ü" * 500_000
-
-
-def test_a_client_asks_elsewhere_while_its_node_waits_for_another_job(
-    cluster: Cluster, make: Make, pipe: Path
-) -> None:
-    """A job from a node of release 1.2.0 cannot move. So the worker's connection to a stopping node
-    stays open until the job is done. The worker's own requests go to another node meanwhile."""
-    stopping, other, old = cluster.start(3)
-    old.replace(program(RELEASES[2]))
-    cluster.wait_all_alive()
-    client = kept(make, [stopping, other], archetypes=["review"])
-    translator = kept(make, [other], archetypes=["translate"])
-    client.work()
-    translator.work()
-    wait_known([stopping, other, old], client, translator)
-    with concurrent.futures.ThreadPoolExecutor() as pool:
-        url = old.url("/v1/ask?archetype=review&wait=true")
-        answer = pool.submit(requests.post, url, json={"read": str(pipe)}, timeout=60)
-        with pipe.open("w", encoding="utf-8") as out:  # blocks until the worker opens the pipe
-            stopping.process.send_signal(signal.SIGTERM)
-            wait_until(lambda: stopping.get("/ready").status_code == 503, 10, "it stops")
-            for number in range(5):
-                said = client.ask("call", "ask", "translate", number, options={"timeout": 5})
-                assert said[1] == number
-            wait_until(lambda: other.metric("aurora_http_connects") == 1, 10,
-                       "only the translator is connected there")  # fmt: skip
-            out.write("fine")
-        assert answer.result().text == "fine"
-
-
-def test_a_worker_that_meets_an_older_node_gives_up_its_job(cluster, pipe: Path) -> None:
-    asked, first, old = cluster.start(3)
-    old.replace(program(RELEASES[2]))
-    cluster.wait_all_alive()
-    with serving([first, old], "cat", str(pipe)) as server:
-        with concurrent.futures.ThreadPoolExecutor() as pool:
-            answer = pool.submit(ask, asked)
-            with pipe.open("w", encoding="utf-8"):
-                assert first.stop(20) == 0
-                server.wait_line(" serves at ", old.http, of="err")
-                assert answer.result().json()["outcome"] == "lost"
-
-
-def test_clients_that_meet_an_older_node_give_up_the_job(
-    cluster: Cluster, make: Make, pipe: Path
-) -> None:
-    first, old = cluster.start(2)
-    old.replace(program(RELEASES[2]))
-    cluster.wait_all_alive()
-    worker, requester = kept(make, [first, old], archetypes=["review"]), make([first, old])
-    worker.work()
-    answer = requester.begin("call", "ask", "review", {"read": str(pipe)}, options={"wait": True})
-    with pipe.open("w", encoding="utf-8"):
-        assert first.stop(20) == 0
-        with pytest.raises(Refusal, match="may have run"):
-            requester.answer(answer)
-    assert requester.ask("call", "ask", "review", 7, options={"wait": True})[1] == 7
 
 
 def test_a_command_ends_when_its_requester_closes_the_connection(node: Node, pipe: Path) -> None:

@@ -10,9 +10,9 @@ import pytest
 import harness
 from aurora_p2p import AuroraError
 from python_stage import clients_with
-from releases import RELEASES, program
+from releases import PREVIOUS, program
 
-pytestmark = pytest.mark.extended("builds older releases")
+pytestmark = pytest.mark.extended("builds the previous release")
 
 SOON_S = 15
 
@@ -136,7 +136,7 @@ def test_a_filter_leaves_out_who_fails_but_not_who_is_new(cluster: Any, made: An
 
 def test_nodes_of_the_release_before_work_along(cluster: Any, made: Any) -> None:
     new = cluster.add("new")
-    cluster.program = program(RELEASES[2])
+    cluster.program = program(PREVIOUS)
     old = cluster.add("old")
     cluster.wait_all_alive()
     for home, name in ((new, "bob"), (old, "eve")):
@@ -144,7 +144,5 @@ def test_nodes_of_the_release_before_work_along(cluster: Any, made: Any) -> None
     for node in (new, old):
         client = made([node], auto_register=False)
         assert [client.ask(name, 1, wait=True) for name in ("bob", "eve")] == [1, 1]
-    harness.wait_until(lambda: hint(new).get("answered"), SOON_S, "seen by its home")
-    cluster.wait_views_equal()
-    assert old.get("/v1/peers/bob").json()["health"] == "unknown"
-    assert hint(new, "eve") == {}
+    harness.wait_until(lambda: hint(old).get("answered") and hint(new, "eve").get("answered"),
+                       SOON_S, "each node has the other worker's reputation")  # fmt: skip

@@ -19,7 +19,6 @@ from aurora_p2p import AuroraArgumentError, handled
 from dialogue import Program
 from harness import AURORA, aurora, ended, environment, wait_until
 from history_peers import PEERS, STYLES, peer_environment
-from releases import RELEASES, program
 from running import Running
 
 pytestmark = pytest.mark.extended("needs Node.js", minutes=3)
@@ -598,18 +597,3 @@ def test_publish_is_not_repeated_at_the_next_node(node):
     aurora("--node", nodes, "publish", "room", "refused at first")
     member.wait_line("refused at first")
     assert member.stop() == 0 and not any("uncertain" in line for line in member.out)
-
-
-def test_clients_work_with_a_node_of_1_3_0(node, made):
-    node.replace(program(RELEASES[3])).wait_converged()
-    queue(node, 1)
-    aurora("--node", node.http, "send", "kai", "2", "--key", "k", "--from", "mia")
-    mia = made([node], "mia")
-    mia.register()
-    assert mia.send("kai", 3, wait=True)["state"] == "waiting"
-    assert "1.4.0" in aurora("--node", node.http, "read", "kai", "--peek", status=3)
-    assert read(node) == [1, 2, 3]
-    for kind in PEERS:
-        ids = queue(node, 4, to=kind)
-        with peer(node, kind, "loop", name=kind):
-            wait_read(node, ids)

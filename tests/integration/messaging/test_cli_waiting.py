@@ -6,10 +6,9 @@ import re
 import pytest
 
 from harness import aurora
-from releases import RELEASES, program
 from running import Running
 
-pytestmark = pytest.mark.extended("builds older releases")
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
 
 
 def send(node, *words, **more):
@@ -57,22 +56,6 @@ def test_an_agent_answers_whoever_is_away_by_then(cluster):
     for number, node in enumerate(2 * nodes):
         assert read(node, f"mia-{number}", "--wait", "20") == f"agent: HELLO {number}"
     assert agent.stop() == 0
-
-
-@pytest.mark.parametrize("release", RELEASES[1:3])
-def test_older_nodes_deliver_as_before(cluster, release):
-    [node] = cluster.start(1)
-    node.replace(program(release))
-    kai = Running([node], "listen", "kai")
-    kai.wait_line("kai listens", of="err")
-    assert send(node, "kai", "one", "--from", "mia") == "kai received the message"
-    assert send(node, "kai", "two") == "kai received the message"
-    kai.wait_line("mia: one")
-    # Without --from, the sender gets a random name, cli-..., instead of reusing mia, which may be
-    # another user's name.
-    kai.wait_line("cli-", ": two")
-    assert "unknown peer" in send(node, "eve", "x", status=4)
-    assert kai.stop() == 0
 
 
 def test_who_reads_needs_a_name(cluster):

@@ -11,12 +11,12 @@ import pytest
 import requests
 
 from harness import AURORA, aurora, ended, wait_until
-from releases import RELEASES, program, rolling_steps
+from releases import PREVIOUS, TODAY, program
 from test_access import ask, id_of, shown, start, token_of  # noqa: F401  (start is a fixture)
 from test_connect import connect
 from test_waiting_messages import state, was_here_and_left
 
-pytestmark = pytest.mark.extended("builds older releases")
+pytestmark = pytest.mark.extended("builds the previous release")
 
 MAILBOX = "/v1/peers/kai/messages"
 
@@ -407,15 +407,14 @@ async def test_connection_is_told_about_deleted_messages(cluster, start):  # noq
         assert await kai.until("withdrawn") == {"type": "withdrawn", "message": message}
 
 
-# --- Older releases ---
+# --- The previous release ---
 
 
-@pytest.mark.parametrize("old", RELEASES[3:], ids=lambda release: release.version)
-def test_rolling_upgrade_and_rollback_lose_no_message(cluster, old):
+def test_rolling_upgrade_and_rollback_lose_no_message(cluster):
     """In each step, every node sends messages, some stay unread, and the recipient moves."""
-    cluster.program = program(old)
+    cluster.program = program(PREVIOUS)
     nodes = cluster.start(3)
-    steps = [(node, release) for release in rolling_steps(old) for node in nodes]
+    steps = [(node, release) for release in (TODAY, PREVIOUS) for node in nodes]
     sent, received = {}, set()
     for step, (node, release) in enumerate(steps):
         home = nodes[2 * step % 3]
@@ -432,10 +431,9 @@ def test_rolling_upgrade_and_rollback_lose_no_message(cluster, old):
         received |= {one["message"] for one in page}
 
 
-@pytest.mark.parametrize("old", RELEASES[2:], ids=lambda release: release.version)
-async def test_peers_at_older_nodes_send_and_receive_each_message_once(cluster, old):
+async def test_peers_at_older_nodes_send_and_receive_each_message_once(cluster):
     new, older = cluster.start(2)
-    older.replace(program(old))
+    older.replace(program(PREVIOUS))
     cluster.wait_all_alive()
     ada = await connect(older)
     await ada.say("register", peer_id="ada", port=0)

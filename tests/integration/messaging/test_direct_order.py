@@ -4,11 +4,11 @@
 import pytest
 
 from harness import wait_until
-from releases import RELEASES, TODAY, program
+from releases import PREVIOUS, TODAY, program
 from test_connect import connect
 from test_delivery import data_of, fetch, open_mailbox, restart
 
-pytestmark = pytest.mark.extended("builds an older release")
+pytestmark = pytest.mark.extended("builds the previous release")
 
 
 @pytest.mark.parametrize("is_queued", [True, False], ids=["queued", "direct"])
@@ -62,15 +62,13 @@ async def test_a_burst_waits_for_room_in_the_mailbox(cluster):
 
 @pytest.fixture(name="mixed", params=["old-entry", "old-home"])
 def mixed_pair(cluster, request):
-    old = next(release for release in RELEASES if release.version == "1.5.0")
     for name in ("entry", "home"):
-        cluster.program = program(old if request.param == f"old-{name}" else TODAY)
+        cluster.program = program(PREVIOUS if request.param == f"old-{name}" else TODAY)
         cluster.add(name)
     cluster.wait_all_alive()
     return cluster.nodes
 
 
-@pytest.mark.release_check("builds an intermediate release")
 async def test_direct_messages_are_stored_if_one_node_is_older(cluster, mixed):
     entry, home = mixed
     open_mailbox(cluster, home)

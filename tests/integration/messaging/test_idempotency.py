@@ -1,14 +1,25 @@
 # SPDX-License-Identifier: Apache-2.0
 """An idempotency key belongs to one client in one cluster, and holds on every node."""
 
+import shutil
+from pathlib import Path
+
 import pytest
 
-from harness import aurora, wait_until
-from releases import RELEASES, TODAY, program
+from harness import DEFAULT_CLUSTER, aurora, wait_until
+from releases import PREVIOUS, TODAY, program
 from test_access import ask, shown, start, token_of  # noqa: F401  (start is a fixture)
 from test_delivery import MAILBOX, data_of, open_mailbox, send, wait_state
+from test_saved_data import set_clock, with_clock_at  # noqa: F401  (set_clock is a fixture)
 
-pytestmark = pytest.mark.extended("builds older releases")
+pytestmark = pytest.mark.extended("builds the previous release")
+
+# Two files of a lone node of release 1.4.0, which derived IDs from keys differently. It ran without
+# options, accepted `send(node, sender, "before", sender=sender)` for each of these senders, returned
+# these IDs, and was stopped at this time.
+SAMPLE = Path(__file__).with_name("keys_of_1_4_0")
+SAMPLE_IDS = {"mia": "BwxinMC5mm8imhGMnkB1uw", "anonymous": "-1juGMOD6Em3KTJqlP4Heg"}
+SAMPLE_STOPPED_S = 1799138024
 
 
 def test_retry_on_a_node_that_never_saw_the_message_is_not_delivered(cluster):
@@ -69,7 +80,7 @@ def test_retry_of_a_deleted_message_is_an_error(cluster, start):  # noqa: F811
 
 @pytest.mark.parametrize("sender", ["mia", "anonymous"])
 def test_retry_spans_an_upgrade(cluster, sender):
-    cluster.program = program(next(one for one in RELEASES if one.version == "1.4.0"))
+    cluster.program = program(PREVIOUS)
     home, *others = nodes = cluster.start(3)
     open_mailbox(cluster, home)
 
@@ -87,3 +98,16 @@ def test_retry_spans_an_upgrade(cluster, sender):
         assert send(node, 1, "before", sender=sender).json()["message"] == before
         assert {send(node, 2, "during", sender=sender).json()["message"]} == during
     assert data_of(home, wait=10) == [1, 2]
+
+
+def test_retry_finds_a_message_that_release_1_4_has_queued(cluster, set_clock):  # noqa: F811
+    cluster.name = DEFAULT_CLUSTER
+    shutil.copytree(SAMPLE, cluster.folder / "saved")
+    prefix = with_clock_at(SAMPLE_STOPPED_S + 2, set_clock)
+    saved, other = (cluster.add(name, prefix=prefix) for name in ("saved", "other"))
+    cluster.wait_all_alive()
+    open_mailbox(cluster, saved)
+    for node in (other, saved):
+        for sender, message in SAMPLE_IDS.items():
+            assert send(node, sender, "before", sender=sender).json()["message"] == message
+    assert data_of(saved, wait=10) == list(SAMPLE_IDS)

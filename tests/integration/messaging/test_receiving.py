@@ -19,7 +19,6 @@ from aurora_p2p.life import Life
 from aurora_p2p.receiving import Receiver
 from harness import ended, wait_until
 from history_peers import PEERS, peer_environment
-from releases import RELEASES, program
 from test_acknowledging import PYTHON, WEB, queue, read, states, wait_read
 
 pytestmark = pytest.mark.extended("needs Node.js")
@@ -91,26 +90,21 @@ def balancer(for_websockets, for_requests):
             server.shutdown()
 
 
-@pytest.mark.parametrize("release", [None, 4, 3], ids=["current", "1.4.0", "1.3.0"])
-def test_rejected_message_returns_after_the_later_ones(cluster, release):
-    """The WebSocket is at a node of `release`, and other requests go to a current one."""
+def test_rejected_message_returns_after_the_later_ones(cluster):
+    """The WebSocket is at one node, and other requests go to another."""
     node, other = cluster.start(2)
-    if release:
-        node.replace(program(RELEASES[release])).wait_converged()
     for kind in ("web", "async", "python"):  # the last one protects the peer
         ids = queue(node, 1, 2)
         with balancer(node, other) as front:
             done = run(front, kind, CONSUMERS[kind])
         assert done.stdout.splitlines() == ["1 0", "2 0", "1 1", "1 2"], done.stderr
         assert done.returncode == 0, done.stderr
-        # After close(), 1.3.0 cannot be told. The next start drops the message as a duplicate.
         assert ids[0] in Handled(lambda: "kai")
-        wait_read(node, ids[1:] if release == 3 else ids)
+        wait_read(node, ids)
 
 
 def test_python_rejects_a_message_that_arrives_while_it_connects(cluster, made, monkeypatch):
     node, other = cluster.start(2)
-    node.replace(program(RELEASES[4])).wait_converged()
     queue(node, 1)
     begin, is_rejected = Life.begin, threading.Event()
 

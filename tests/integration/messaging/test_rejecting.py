@@ -7,11 +7,10 @@ import time
 import pytest
 
 from harness import wait_until
-from releases import RELEASES, program
 from test_connect import connect
 from test_reading_elsewhere import read, register, send
 
-pytestmark = pytest.mark.extended("builds older releases")
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
 
 
 def peek(node, wait=3):
@@ -129,21 +128,6 @@ def test_rejection_that_the_home_node_has_counted_is_not_counted_again(cluster):
     assert reject(other, message, delay=0).status_code == 204
     wait_until(lambda: peek(home) == [(message, 1)], 10, "it is counted")
     assert peek(other) == peek(home) == [(message, 1)]
-
-
-def test_release_1_5_keeps_its_copy_of_a_message_that_has_failed_ten_times(cluster):
-    old = program(next(one for one in RELEASES if one.version == "1.5.0"))
-    home, origin = cluster.start(2)
-    origin.replace(old).wait_converged()
-    cluster.wait_all_alive()
-    register(home, [origin])
-    assert read(home) == []
-    message = send(origin, 1)
-    assert peek(home) == [(message, None)]
-    for _ in range(10):
-        reject(home, message, delay=0)
-    assert peek(home, 10) == [(message, 10)]
-    wait_state(origin, message, "delivered")
 
 
 async def test_message_that_keeps_killing_its_consumer_is_delivered_last(node):

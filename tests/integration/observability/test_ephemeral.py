@@ -7,7 +7,6 @@ import re
 
 import pytest
 
-import releases
 from harness import Cluster, Node, aurora, run, wait_until
 from known import start_instance
 
@@ -46,21 +45,6 @@ def test_only_permanent_hosts_and_lost_instances_are_problems(cluster: Cluster) 
     aurora("--data", node.data, "forget", "killed")
     wait_until(lambda: "killed" not in node.members(), 30, "the dead host is forgotten")
     assert problems(node) == {"permanent", "web"}
-
-
-@pytest.mark.extended("needs an older release")
-@pytest.mark.release_check("builds an intermediate release")
-def test_older_release_accepts_an_ephemeral_member(cluster: Cluster) -> None:
-    (release,) = (each for each in releases.RELEASES if each.version == "1.8.0")
-    cluster.program = releases.program(release)
-    old = cluster.add("old")
-    cluster.program = releases.program(releases.TODAY)
-    new, scaled = cluster.add("new"), cluster.add("scaled", EPHEMERAL)
-    cluster.wait_all_alive()
-    assert scaled.stop() == 0
-    for node in old, new:
-        wait_state(node, "scaled", "left")
-    assert "scaled" in problems(old) - problems(new)
 
 
 @pytest.mark.extended("needs Prometheus")

@@ -122,12 +122,10 @@ def test_second_crash_is_listed_everywhere_and_planned_restarts_are_not(cluster:
         assert node.get("/v1/problems?for=0&warnings=true").status_code == 503
 
 
-@pytest.mark.extended("needs an older release")
-@pytest.mark.release_check("builds an intermediate release")
+@pytest.mark.extended("builds the previous release")
 def test_lone_node_remembers_its_crashes_across_a_rollback(node: Node) -> None:
     restart(node, node.kill)
-    (old,) = (one for one in releases.RELEASES if one.version == "1.9.0")
-    node.replace(releases.program(old)).wait_converged()
+    node.replace(releases.program(releases.PREVIOUS)).wait_converged()
     node.replace(NODE).wait_converged()
     assert node_problems(node) == [] and not node.said("journal.damaged")
     restart(node, node.kill)

@@ -8,7 +8,7 @@ import pytest
 import websockets
 
 from harness import wait_until
-from releases import RELEASES, TODAY, program
+from releases import PREVIOUS, TODAY, program
 from visitor_site import HEADERS_OPTION, Site
 
 NO_PATH = json.dumps({"type": "call", "outcome": "failed", "reason": "no-path"})
@@ -84,10 +84,8 @@ async def test_history_counts_refused_credentials_across_a_restart(cluster):
         assert latest_sample(node)["unauthorized"] == before + 2
 
 
-@pytest.mark.extended("builds an earlier release")
-@pytest.mark.release_check("builds an intermediate release")
+@pytest.mark.extended("builds the previous release")
 async def test_history_with_calls_survives_a_rollback(cluster):
-    old = next(release for release in RELEASES if release.version == "1.9.0")
     (node,) = cluster.start(1)
     async with websockets.connect(f"ws://{node.http}/v1/connect") as socket:
         await socket.send(NO_PATH)
@@ -95,7 +93,7 @@ async def test_history_with_calls_survives_a_rollback(cluster):
         await socket.recv()
     wait_until(lambda: latest_sample(node)["came"] == 1, 10, "the peer is counted")
     assert latest_sample(node)["calls"]["failed"] == 1
-    for release in (old, TODAY):
+    for release in (PREVIOUS, TODAY):
         node.stop()
         node.program = program(release)
         node.start()

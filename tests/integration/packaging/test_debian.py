@@ -14,7 +14,7 @@ from hosts import connected_hosts
 from installations import (STATIC, assert_runs, check_boots, check_key_is_followed,
                            install_packages, membership, only_long, release_packages)  # fmt: skip
 from markdown_links import assert_has_whole_manual
-from public_lab import FIRST_RELEASE, UP, PublicHost, public_lab
+from public_lab import UP, PublicHost, public_lab
 
 pytestmark = pytest.mark.extended("needs root and `make static`", minutes=5)
 
@@ -292,7 +292,7 @@ def test_systemd_upgrades_from_the_last_release_and_purges(packages, host, tmp_p
 def test_systemd_upgrades_a_public_site(packages, tmp_path):
     with public_lab(tmp_path) as lab:
         host = PublicHost(lab, 1)
-        install_packages(host, release_packages(tmp_path / "release", FIRST_RELEASE))
+        install_packages(host, release_packages(tmp_path / "release"))
         host.public(UP)
         assert "Upgraded the public site" in install_packages(host, packages.values())
         host.sh("nft flush ruleset")

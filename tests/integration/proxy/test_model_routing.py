@@ -26,7 +26,7 @@ from model_server import Handler, Models, running
 from own_network import own_network  # noqa: F401 (a fixture)
 from running import Running
 
-pytestmark = pytest.mark.extended("builds older releases", minutes=2)
+pytestmark = pytest.mark.extended("builds the previous release", minutes=2)
 
 CHAT = "/at/gpu/v1/chat/completions"
 
@@ -1018,8 +1018,8 @@ def test_tokens_limit_routing_and_lists_to_their_archetypes(cluster: Cluster) ->
         assert node.get("/to/%00qsecret%00/x", **client).status_code in (400, 403)
 
 
-def test_nodes_of_release_1_3_route_and_are_routed_to(cluster: Cluster) -> None:
-    old = releases.program(next(each for each in releases.RELEASES if each.version == "1.3.0"))
+def test_nodes_of_the_previous_release_route_and_are_routed_to(cluster: Cluster) -> None:
+    old = releases.program(releases.PREVIOUS)
     nodes = cluster.start(2)
     nodes[1].replace(old)
     cluster.wait_all_alive()
@@ -1029,9 +1029,7 @@ def test_nodes_of_release_1_3_route_and_are_routed_to(cluster: Cluster) -> None:
         machines.add(1, "old", Server("owl:latest"))
         for model, peer in (("fox:latest", "new"), ("fox", "new"), ("owl", "old")):
             assert machines.peers({"model": model}) == {peer}
-        assert listed(nodes[0]) == ["fox:latest", "owl:latest"]
-        plain = {"Accept-Encoding": "identity"}  # 1.3.0 cannot merge compressed lists
-        assert len(nodes[1].get("/at/gpu/v1/models", headers=plain).json()["data"]) == 2
+        assert listed(nodes[0]) == listed(nodes[1]) == ["fox:latest", "owl:latest"]
 
 
 def test_broken_and_absent_servers_do_not_block_their_pool(machines: Machines) -> None:

@@ -20,14 +20,12 @@ from harness import BUILD, run, wait_until
 from hosts import Host
 from internet import Device, Internet, Machine, Router
 from relay_streams import RTP, Stream
-from releases import RELEASES
 from rtc_peers import TIMEOUT_S, Runtime
 from turn_client import TurnClient
 
 NAME, ACME = "p2p.example.net", "https://acme.example.org:14000/dir"
 URL, UP = f"https://{NAME}", f"up {NAME} --agree-tos --acme {ACME}"
 INSTALLER, STATE = BUILD / "static/install", "/var/lib/aurora-public"
-FIRST_RELEASE = next(release for release in RELEASES if release.version == "1.10.0")
 NEARBY = "192.0.2.50"  # a public address that a host's own router can take
 UNITS = "aurora aurora-edge aurora-turn"
 REQUIREMENTS = [

@@ -9,8 +9,7 @@ import pytest
 
 from harness import wait_until
 from installations import release_installer
-from public_lab import (FIRST_RELEASE, INSTALLER, NAME, REQUIREMENTS, UP, URL, Lab, PublicHost,
-                        public_lab)  # fmt: skip
+from public_lab import INSTALLER, NAME, REQUIREMENTS, UP, URL, Lab, PublicHost, public_lab
 from rtc_peers import TIMEOUT_S
 
 pytestmark = [
@@ -58,10 +57,10 @@ def status_at(lab: Lab, host: PublicHost, path: str) -> int:
     return lab.status(path, "--resolve", f"{NAME}:443:{host.address}")
 
 
-def test_site_survives_a_stopped_node_once_both_hosts_are_upgraded(tmp_path: Path) -> None:
+def test_site_survives_a_stopped_node_during_and_after_an_upgrade(tmp_path: Path) -> None:
     with public_lab(tmp_path) as lab:
         first, second = PublicHost(lab, 1), PublicHost(lab, 2)
-        first.do(release_installer(lab.folder / "release", FIRST_RELEASE))
+        first.do(release_installer(lab.folder / "release"))
         first.public(f"{UP} --host {first.dns_name}")
         second.sh(first.sh(f"aurora public invite {second.dns_name}"))
         lab.add_record(NAME, second.address)
@@ -78,7 +77,7 @@ def test_site_survives_a_stopped_node_once_both_hosts_are_upgraded(tmp_path: Pat
         upgrade(first)
         assert [status_at(lab, host, "/v1/peers") for host in (first, second)] == [200, 200]
         first.sh("systemctl stop aurora")
-        assert [status_at(lab, host, "/v1/peers") for host in (first, second)] == [503, 200]
+        wait_for_failover(first)
         upgrade(second)
         wait_for_failover(first)
         assert status_at(lab, first, "/ready") == 503

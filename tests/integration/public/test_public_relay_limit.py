@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Real packets stay within --relay-limit while a site of release 1.10.0 is upgraded."""
+"""Real packets stay within --relay-limit while the files of release 1.10.0 are replaced."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ from pathlib import Path
 import pytest
 from aioice import stun
 
-from installations import release_installer
-from public_lab import (FIRST_RELEASE, INSTALLER, NEARBY, REQUIREMENTS, UP, Lab, PublicHost,
-                        public_lab)  # fmt: skip
+from public_lab import INSTALLER, NEARBY, REQUIREMENTS, UP, Lab, PublicHost, public_lab
 from relay_streams import DTLS, RTP, Allocation, arrived_bytes, play
+from releases import ROOT
 from rtc_peers import TIMEOUT_S
+from site_templates import replaced
 
 pytestmark = [pytest.mark.extended("needs root", minutes=2),
               pytest.mark.release_check("sets up a site twice, and floods it four times"),
@@ -67,14 +67,22 @@ def assert_indication_has_the_layout_that_the_rules_expect(lab: Lab, host: Publi
     assert (indication[:2], indication[24:28]) == (b"\0\x17", b"data")
 
 
+def install_saved_files(host: PublicHost) -> None:
+    """Gives the relay the rules and the limit for each allocation that release 1.10.0 wrote."""
+    rules = (ROOT / "tests/releases/1.10.0/public/relay.nft").read_text()
+    rules = replaced(r"\d+ bytes/second", f"{LIMIT_BYTES_PER_S} bytes/second", rules)
+    (host.folder / "etc/aurora/public/relay.nft").write_text(rules)
+    host.sh(f"echo max-bps=250000 >>{COTURN} && systemctl restart aurora-turn")
+
+
 def test_limit_holds_with_every_mix_of_old_and_new_files(tmp_path: Path) -> None:
     """HAProxy has no part in the limit, and coturn never runs without the rules. So `up` and the
     hourly run, wherever they stop, leave one of these four mixes."""
     with public_lab(tmp_path) as lab:
-        host = PublicHost(lab, 1)
-        host.do(release_installer(lab.folder / "release", FIRST_RELEASE))
+        host = lab.installed_host()
         host.public(f"{UP} --relay-limit 1")
         host.sh("systemctl stop aurora-public.timer")
+        install_saved_files(host)
         host.do(INSTALLER)
         assert not counters(host)
         assert_limit_holds(lab, host)

@@ -12,9 +12,7 @@ import pytest
 
 import debian_packages
 from harness import wait_until
-from installations import release_installer
-from public_lab import (FIRST_RELEASE, INSTALLER, NAME, REQUIREMENTS, STATE, UP, Lab, PublicHost,
-                        public_lab)  # fmt: skip
+from public_lab import INSTALLER, NAME, REQUIREMENTS, STATE, UP, Lab, PublicHost, public_lab
 from rtc_peers import TIMEOUT_S
 
 pytestmark = [pytest.mark.extended("needs root", minutes=3), *REQUIREMENTS]
@@ -103,14 +101,18 @@ def start_resolver(host: PublicHost) -> subprocess.Popen[bytes]:
 
 @SLOW
 def test_upgrade_replaces_a_private_address_from_etc_hosts(lab: Lab) -> None:
-    host = PublicHost(lab, 1)
-    host.do(release_installer(lab.folder / "release", FIRST_RELEASE))
+    """Release 1.10.0 could save that address. `up` no longer does, so the test edits the files."""
+    host = lab.installed_host()
+    host.public(UP)
+    files = "/etc/aurora/node.conf /etc/aurora/public/*"
+    host.sh(f"systemctl stop aurora-public.timer; sed -i s/{host.address}/10.0.0.2/ {files}; "
+            "systemctl restart aurora aurora-turn")  # fmt: skip
     set_own_hosts_file(host, f"10.0.0.2 {NAME}")
     start_resolver(host)
     with host.closed("iifname lan oifname lan"):
-        host.public(UP)
         assert lab.allocate(host).address[0] == "10.0.0.2"
         host.do(INSTALLER)
+        host.sh("systemctl start aurora-public.timer")
         wait_until(lambda: f"stun:{host.address}" in lab.request("/v1/ice")[1], 2 * TIMEOUT_S,
                    "the timer has run")  # fmt: skip
         host.public("check")

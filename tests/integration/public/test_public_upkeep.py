@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A site that release 1.10.0 has set up is upgraded, and then meets the events of a year."""
+"""A site that the previous release has set up is upgraded, and then meets the events of a year."""
 
 from __future__ import annotations
 
@@ -16,8 +16,7 @@ import debian_packages
 from harness import wait_until
 from hosts import UNIT_DIRECTORY
 from installations import release_installer
-from public_lab import (FIRST_RELEASE, INSTALLER, NAME, REQUIREMENTS, STATE, UP, Lab, PublicHost,
-                        public_lab)  # fmt: skip
+from public_lab import INSTALLER, NAME, REQUIREMENTS, STATE, UP, Lab, PublicHost, public_lab
 from rtc_peers import TIMEOUT_S
 
 pytestmark = [pytest.mark.extended("needs root", minutes=6), *REQUIREMENTS]
@@ -37,10 +36,11 @@ def upgraded_host(lab: Lab) -> PublicHost:
     host = PublicHost(lab, 1)
     shutil.copy(UNIT_DIRECTORY / "nftables.service", host.folder / "units")
     (host.folder / "etc/nftables.conf").write_text("flush ruleset\n")
-    host.do(release_installer(lab.folder / "release", FIRST_RELEASE))
+    host.do(release_installer(lab.folder / "release"))
     debian_packages.start_without(host)
     host.public(UP)
     client = lab.allocate(host)
+    host.sh("systemctl unmask coturn haproxy")  # as on a site that release 1.10.0 has set up
     debian_packages.update(host, "2.6.1")
     assert debian_packages.states(host, "coturn") == ["enabled", "inactive"]
     host.sh("echo '# mine' >>/etc/haproxy/haproxy.cfg; systemctl stop aurora; "

@@ -18,9 +18,9 @@ import npm
 from cpu_share import ONE_AT_A_TIME, larger_cpu_share
 from dialogue import Program
 from harness import BUILD, wait_until
-from public_lab import FIRST_RELEASE, NAME, REQUIREMENTS, UP, URL, Lab, public_lab
+from public_lab import NAME, REQUIREMENTS, UP, Lab, public_lab
 from releases import ROOT
-from rtc_peers import TIMEOUT_S, Runtime, client_root
+from rtc_peers import TIMEOUT_S, Runtime
 
 pytestmark = [pytest.mark.extended("needs root, a browser and npm"), ONE_AT_A_TIME, *REQUIREMENTS]
 
@@ -99,13 +99,6 @@ class Page:
         return str(shown)
 
 
-def page_with_old_library(browser: Runtime, folder: Path) -> str:
-    folder.mkdir()
-    for file in (client_root(FIRST_RELEASE, folder) / "clients/web").glob("*.js"):
-        browser.server.pages[f"/old/{file.name}"] = file.read_text(encoding="utf-8")
-    return example("worker-page", "html").replace(f"{URL}/clients/web/", "/old/")
-
-
 def check_impostor_gets_no_request(lab: Lab, browser: Runtime, worker_id: str) -> None:
     """The impostor is a visitor, who runs the guide's worker with another key."""
     home = Home(lab, "impostor", token="")
@@ -119,9 +112,6 @@ def check_impostor_gets_no_request(lab: Lab, browser: Runtime, worker_id: str) -
         diverted = example("worker-page", "html") + DIVERSION.replace("IMPOSTOR_ID", impostor_id)
         shown = Page(browser, "diverted", worker_id, diverted).run("1 2 3 4")
         assert f"cannot verify {worker_id}" in shown
-        old = page_with_old_library(browser, lab.folder / "old")
-        old += DIVERSION.replace("IMPOSTOR_ID", impostor_id)
-        assert "too old" in Page(browser, "old", worker_id, old).run("1 2 3 4")
 
         # A page without the checks does reach the impostor, which must be its first request.
         careless = diverted.replace("verify: true", "").replace("!channel.isVerified", "false")

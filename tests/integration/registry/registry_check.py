@@ -3,8 +3,7 @@
 
 A history is a list of events in the order of their `time`. By `kind`, they are:
 
-    setup       `nodes`: their number, `http`: their addresses, and `has_old_nodes`: whether
-                some run a release that does not confirm writes; `system` is aurora or consul
+    setup       `nodes`: their number, and `http`: their addresses; `system` is aurora or consul
     fault       `name` begins at `node`
     healed      all nodes have converged since the fault `ended`, or if not `is_whole`, failed to
     register, heartbeat, delete
@@ -47,13 +46,10 @@ LASTING = {
 # These anomalies pass by themselves, but one database would not show them.
 INCONSISTENCIES = ("own write not read (calm)", "404 right after a write (calm)",
                    "404 for a live peer (calm)")  # fmt: skip
-DISAGREEMENTS = ("nodes differ", "watch differs from list", "node exited",
-                 "cluster did not recover")  # fmt: skip
 # The faults during which all running nodes can reach each other.
 CONNECTED = ("none", "kill", "kill-wipe", "term", "kill-all", "replace", "upgrade", "rollback")
 # The faults during which one node receives nothing from the others.
 PARTITIONS = ("isolate-4", "isolate-15", "one-way")
-OLD_NODES = "some nodes run a release that does not confirm writes"
 
 CALM_S = 3  # a cluster is calm this long after a fault
 FRESH_S = 0.15  # a write is fresh for this long
@@ -258,8 +254,6 @@ class Checker:
         """Returns why a DELETE may get 404 for a registered peer, or None. A node does not ask
         members that it considers dead. The isolated node itself must return 503, because no fault
         outlasts its grace period."""
-        if self.history[0].get("has_old_nodes"):
-            return OLD_NODES
         index = bisect.bisect(self.fault_times, known.refusal["time"]) - 1
         if index < 0 or self.faults[index]["name"] not in (*PARTITIONS, "isolate-kill"):
             return None
@@ -273,8 +267,6 @@ class Checker:
 
     def inconsistency_limit(self, event, known):
         """Returns the limit that explains a stale read or a false 404 without a fault, or None."""
-        if self.history[0].get("has_old_nodes"):
-            return OLD_NODES
         if self.is_unconfirmed(known.write) and event["began"] - known.written < CATCH_UP_S:
             return "a node had not confirmed the write"
         if event["kind"] == "read":
@@ -476,7 +468,8 @@ class Checker:
 
     # --- The result ---
 
-    def violations(self, kinds=(*LASTING, *INCONSISTENCIES)):
+    def violations(self):
+        kinds = (*LASTING, *INCONSISTENCIES)
         return [each for each in self.anomalies if each.kind in kinds and each.exception is None]
 
     def summary(self):

@@ -74,10 +74,10 @@ def reports_at(address):
 
 class Operator:
     """The second writer of a client's peers, which changes their maintenance and health. Its
-    requests overlap the client's if `overlaps`, and otherwise precede them."""
+    requests overlap the client's."""
 
-    def __init__(self, recording, seed, number, addresses, overlaps):
-        self.recording, self.addresses, self.overlaps = recording, addresses, overlaps
+    def __init__(self, recording, seed, number, addresses):
+        self.recording, self.addresses = recording, addresses
         self.random = random.Random(f"{seed} operator {number}")
 
     def report(self, peer):
@@ -97,8 +97,6 @@ class Operator:
             return write()
         thread = threading.Thread(target=self.report, args=[peer])
         thread.start()
-        if not self.overlaps:
-            thread.join()
         result = write()
         thread.join()
         return result

@@ -3,7 +3,7 @@
 """Runs clients against real nodes under faults, and compares the registry with what they were told.
 
     registry_history.py --passes 5               # all faults; about 4 minutes per pass
-    registry_history.py --upgrade-from 1.7.0     # a rolling upgrade to this build, and a rollback
+    registry_history.py --upgrade-from 1.11.0    # a rolling upgrade to this build, and a rollback
     registry_history.py --system consul          # the same clients and faults against Consul
     registry_history.py --check history.jsonl    # checks the history of an earlier run again
 
@@ -14,9 +14,7 @@ twice. registry_check.py defines the anomalies. A lasting one fails the run, and
 read or a false 404 without a fault, unless it is printed with a known limit in brackets. Transient
 anomalies during a fault are only counted.
 
-With --upgrade-from and --faults, the faults also occur between the steps of the upgrade. Older
-releases lose writes under faults, so the nodes then only have to agree. Beside 1.5.0, operators and
-clients take turns, and beside earlier releases, there are no operators.
+With --upgrade-from and --faults, the faults also occur between the steps of the upgrade.
 
 The seed fixes the faults and the clients' choices, but not their timing. The logs and the history
 of a failed run are kept. It runs in its own network namespace, and needs root, nftables and nginx.
@@ -40,10 +38,10 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 
 from harness import NODE, TimedOut, aurora, wait_until
 from partitions import Unavailable, private_network
-from registry_check import DISAGREEMENTS, INCONSISTENCIES, LASTING, Checker
+from registry_check import INCONSISTENCIES, LASTING, Checker
 from registry_clients import Client, Operator, Recording, Watcher, discover, reports_at, request
 from registry_consul import Consul
-from releases import RELEASES, program
+from releases import PREVIOUS, program
 
 # A number is a duration in seconds, or for `loss`, a percentage of packets.
 FAULTS = ("none", "kill", "kill-wipe", "term", "kill-all", "pause-3", "pause-15", "isolate-4",
@@ -52,8 +50,6 @@ CALM_S = 4  # before each fault
 SETTLE_S = 4  # from convergence to the first sample
 RECOVERY_MAX_S = 60
 AUDIT_INTERVAL_S = 0.5
-CONFIRMS_SINCE = (1, 5, 0)  # the first release that confirms writes
-MERGES_SINCE = (1, 6, 0)  # the first release that keeps both a report and a simultaneous update
 NGINX = """
 daemon off; master_process off; pid nginx.pid;
 events {{}}
@@ -207,9 +203,7 @@ class Trial:
         """Yields each fault of one pass, with its node."""
         steps = [None]
         if self.options.upgrade_from:
-            is_previous = self.options.upgrade_from == RELEASES[-1].version
-            kinds = ("upgrade", "rollback") if is_previous else ("upgrade",)
-            steps = itertools.product(kinds, self.nodes)
+            steps = itertools.product(("upgrade", "rollback"), self.nodes)
         for step in steps:
             if step is not None:
                 yield step
@@ -260,17 +254,14 @@ class Trial:
     def run(self, addresses):
         """Returns the history."""
         options, recording = self.options, self.recording
-        old = options.upgrade_from and tuple(map(int, options.upgrade_from.split(".")))
         recording.add("setup", nodes=len(self.nodes), http=[node.http for node in self.nodes],
-                      system=options.system,
-                      has_old_nodes=bool(old and old < CONFIRMS_SINCE))  # fmt: skip
+                      system=options.system)  # fmt: skip
         is_sticky = options.via == "sticky"
         clients = [self.system.client(recording, options.seed, number, addresses, is_sticky)
                    for number in range(options.clients)]  # fmt: skip
-        if options.system == "aurora" and (not old or old >= CONFIRMS_SINCE):
+        if options.system == "aurora":
             for number, client in enumerate(clients):
-                client.operator = Operator(recording, options.seed, number, addresses,
-                                           overlaps=not old or old >= MERGES_SINCE)  # fmt: skip
+                client.operator = Operator(recording, options.seed, number, addresses)
         tasks = [self.audit, *(each.run for each in self.watchers + clients)]
         with concurrent.futures.ThreadPoolExecutor(len(tasks)) as pool:
             threads = [pool.submit(task) for task in tasks]
@@ -290,10 +281,10 @@ class Trial:
 
 def record(options, folder):
     with contextlib.ExitStack() as stack:
-        old = [program(each) for each in RELEASES if each.version == options.upgrade_from]
+        first_program = program(PREVIOUS) if options.upgrade_from else NODE
         system = Consul() if options.system == "consul" else Aurora()  # may need the real network
         network = stack.enter_context(private_network(folder))
-        network.program = old[0] if old else NODE
+        network.program = first_program
         trial = Trial(system, network, options)
         addresses = [node.http for node in network.nodes]
         if options.via == "nginx":
@@ -307,8 +298,6 @@ def judge(history, options):
     """Prints the anomalies, and returns those that fail the run."""
     checker = Checker(history).run()
     violations = checker.violations()
-    if options.upgrade_from and options.faults:
-        violations = checker.violations(DISAGREEMENTS)
     if options.strict:
         violations = [each for each in checker.anomalies
                       if each.kind in (*LASTING, *INCONSISTENCIES)]  # fmt: skip
@@ -330,7 +319,7 @@ def parse(words):
         help="without nginx, clients use a random node for each request, or stay with one")
     add("--nodes", type=int, default=3)
     add("--clients", type=int, default=40)
-    add("--upgrade-from", choices=[release.version for release in RELEASES])
+    add("--upgrade-from", choices=[PREVIOUS.version])
     add("--strict", action="store_true", help="also fail on known limits")
     add("--keep", action="store_true", help="keep the logs and the history of a run that passes")
     add("--check", type=pathlib.Path, metavar="FILE", help="only check this history")

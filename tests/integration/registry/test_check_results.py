@@ -14,9 +14,8 @@ import harness
 from aurora_p2p import AuroraP2PClient
 from certificates import Authority
 from harness import wait_until
-from releases import RELEASES, program
 
-pytestmark = pytest.mark.extended("builds older releases")
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
 
 
 class Server(http.server.ThreadingHTTPServer):
@@ -190,20 +189,6 @@ def test_invalid_option_is_rejected_by_name(cluster):
         done = harness.ended(harness.AURORA, "--node", node.url(""), "register", "p", "--port", "1",
                              *words.split())  # fmt: skip
         assert done.returncode == 1 and words.split()[-1].split("=")[0] in done.stderr
-
-
-@pytest.mark.release_check("builds an intermediate release")
-def test_previous_release_reads_a_check_with_new_options(cluster, serve):
-    node, old = cluster.start(2)
-    old.replace(program(RELEASES[4]))
-    cluster.wait_all_alive()
-    check = {"path": "/", "host": "web.test", "failure_threshold": 2, "interval_seconds": 1}
-    register(node, "up", serve().port, check)
-    register(node, "down", harness.free_port(), check)
-    wait_for(old, "up", health="healthy")
-    wait_for(old, "down", health="unhealthy")
-    assert old.post("/v1/peers/up/health", {"maintenance": True, "reason": "new disk"}).ok
-    wait_for(old, "up", health="unhealthy", maintenance=True)
 
 
 def test_reused_address_does_not_revive_a_dead_peer(cluster, serve):

@@ -12,9 +12,8 @@ import pytest
 
 import harness
 from python_stage import Server, read_request
-from releases import RELEASES, program
 
-pytestmark = pytest.mark.extended("builds older releases")
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
 
 
 class Service:
@@ -77,24 +76,6 @@ def test_a_peer_is_as_healthy_as_its_page_says(cluster: Any, service: Service) -
     service.asked = ""
     harness.wait_until(lambda: service.asked, 8, "the restarted home goes on")
     harness.wait_until(lambda: ids(home) == ["by-heartbeat", "web"], 8, "nobody renews the other")
-
-
-@pytest.mark.release_check("builds an intermediate release")
-def test_nodes_that_know_no_checks_hold_checked_peers(cluster: Any, service: Service) -> None:
-    """An older node that takes over a checked peer does not check it, so the peer's health is
-    unknown."""
-    home, old, new = cluster.start(3)
-    old.replace(program(RELEASES[1]))
-    cluster.wait_all_alive()
-    body = {"peer_id": "web", "port": service.port, "check": {"path": "/"}}
-    assert home.post("/register", body).status_code == 200
-    harness.wait_until(lambda: health(new, "web") == "healthy", 5, "healthy")
-    cluster.wait_views_equal()
-    home.kill()
-    harness.wait_until(lambda: old.members()["n0"] == "dead", 30, "the home is dead")
-    harness.wait_until(lambda: old.heartbeat("web").status_code == 200, 10, "taken over")
-    harness.wait_until(lambda: new.get("/v1/peers/web").json()["home"] == "n1", 5, "it moved")
-    assert health(new, "web") == "unknown"
 
 
 def test_a_host_that_may_be_a_load_balancer_is_not_asked(cluster: Any, service: Service) -> None:

@@ -392,7 +392,7 @@ def test_rollback_keeps_orphans_and_deletions(cluster):
                and (node.data / "orphans").read_bytes().count(b"orphan") > 1, 15, "it is an orphan")
     assert node.stop() == 0
     (node.data / "snapshot").write_bytes(snapshot)
-    for program in (releases.program(releases.RELEASES[-1]), node.program):
+    for program in (releases.program(releases.PREVIOUS), node.program):
         node.program = program
         node.start().wait_converged(20)
         wait_until(lambda: set(node.peers()) - {"probe"} == {"orphan"}, 15, "it is restored")
@@ -412,7 +412,7 @@ async def test_invalid_wait_is_rejected_and_changes_nothing(node):
             response = send(node, method, f"{path}?wait={wait}", body)
             assert response.status == 400 and response.body["error"].startswith("wait:"), wait
             assert "unknown query" not in response.body["error"], "clients would drop `wait`"
-    assert send(node, "POST", "/register?wait=some", peer("p")).status == 200  # as in 1.4.0
+    assert send(node, "POST", "/register?wait=some", peer("p")).status == 200  # the original API
     assert send(node, "POST", "/v1/peers?wait=all&typo=1", peer("q")).status == 400
     request = await connect(node)
     for wait in ("some", -1, 1.5, True, []):
@@ -474,23 +474,6 @@ async def test_frozen_node_delays_writes_once_and_is_named(cluster):
         assert body["confirmed"] + len(body["unconfirmed"]) == 3
     frozen.thaw()
     wait_confirmed(node, 3)
-
-
-@pytest.mark.release_check("builds an intermediate release")
-def test_older_node_is_unconfirmed_and_delays_nothing(cluster):
-    program = releases.program(next(one for one in releases.RELEASES if one.version == "1.4.0"))
-    node = start(cluster, 2)[0]
-    cluster.program = program
-    old = cluster.add("old")
-    cluster.wait_all_alive()
-    for wait in (None, "all", 3):
-        assert statistics.median(register(node, "p", wait).seconds for _ in range(9)) < LIMIT_S / 2
-    assert wait_confirmed(node, 2, "all").headers["X-Aurora-Unconfirmed"] == "old"
-    assert send(node, "POST", "/heartbeat", {"peer_id": "unknown"}).status == 404
-    register(old, "q")
-    cluster.wait_everywhere(lambda one: {"p", "q"} <= set(one.peers()), 10, "p and q are listed")
-    write(node, "DELETE", "/v1/peers/q?wait=all")
-    cluster.wait_everywhere(lambda one: "q" not in one.peers(), 10, "q is gone")
 
 
 # --- Unknown peers ---

@@ -16,9 +16,8 @@ import harness
 from aurora_p2p import AsyncAuroraP2PClient, AuroraArgumentError, AuroraP2PClient, AuroraTimeout
 from certificates import Authority
 from harness import wait_until
-from releases import RELEASES, program
 
-pytestmark = pytest.mark.extended("builds older releases")
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
 
 
 class Page(http.server.ThreadingHTTPServer):
@@ -130,11 +129,8 @@ def test_dns_traefik_and_both_clients_choose_by_the_same_rule(cluster, page):
             client.wait_for("web", timeout=0.2)
 
 
-@pytest.mark.release_check("builds an intermediate release")
 def test_a_report_needs_the_lease_token_and_survives_the_home_node(cluster):
-    home, other, old = cluster.start(3)
-    old.replace(program(RELEASES[3]))
-    cluster.wait_all_alive()
+    home, other, witness = cluster.start(3)
     token = home.post("/v1/peers", {"peer_id": "p", "port": 80}).json()["lease_token"]
     bearer = {"Authorization": f"Bearer {token}"}
     cluster.wait_views_equal()
@@ -146,7 +142,7 @@ def test_a_report_needs_the_lease_token_and_survives_the_home_node(cluster):
     harness.aurora("--node", other.url(""), "maintenance", "p", "on", "--reason", "new disk",
                    "--token", token)  # fmt: skip
     assert record(other, "p")["health_reason"] == "in maintenance: new disk"
-    wait_health(old, "p", "unhealthy")
+    wait_health(witness, "p", "unhealthy")
 
     again = home.post("/v1/peers", {"peer_id": "p", "port": 81}, headers=bearer)
     assert again.json()["maintenance"] is True

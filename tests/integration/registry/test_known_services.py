@@ -228,20 +228,15 @@ def test_only_administrators_write_and_keys_rotate(cluster: Cluster,
     wait_expected(cluster, {})
 
 
-@pytest.mark.extended("builds older releases")
-@pytest.mark.release_check("builds an intermediate release")
+@pytest.mark.extended("builds the previous release")
 def test_entries_survive_a_rollback(cluster: Cluster) -> None:
-    """1.6.0 is the last release that carries the entries without reading them."""
-    old = next(one for one in releases.RELEASES if one.version == "1.6.0")
-    today, previous = cluster.program, releases.program(old)
+    today, previous = cluster.program, releases.program(releases.PREVIOUS)
     first, second = cluster.start(2)
     command(first, "services", "--expect", "web=3", "--expect", "old=1")
     wait_expected(cluster, {"web": 3, "old": 1})
     second.replace(previous).wait_converged()
     command(first, "services", "--retire", "old", "--expect", "db=2")
-    wait_until(lambda: "db" in carriers(second), TIMEOUT_S, "the old release has the carrier")
-    assert rows(second, "") == {} and second.peers() == {} and second.status()["peers"] == 0
-    assert at_terminal(second, "services").startswith("SERVICE STATUS")
+    wait_expected(cluster, {"web": 3, "db": 2})
     for program in (previous, today):
         for node in (first, second):
             node.replace(program).wait_converged(TIMEOUT_S)

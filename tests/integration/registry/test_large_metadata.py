@@ -1,21 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
-"""8 KiB of metadata passes through every route, and survives failures and older nodes."""
+"""8 KiB of metadata passes through every route, and survives failures."""
 
 import json
-import os
 import re
 import subprocess
-import time
 
 import pytest
 from aurora_p2p import AuroraP2PClient, Identity
 
-from harness import BUILD, NODE, aurora, environment, run, secret_file, wait_until
-from releases import RELEASES, program
+from harness import BUILD, aurora, environment, run, secret_file, wait_until
 
-pytestmark = pytest.mark.extended("builds older releases")
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
 
-OLDER = RELEASES[:6] if os.environ.get("AURORA_TEST_SEEDS") == "all" else RELEASES[5:6]
 KEYS = {f"k{number:03}": f"v{number}" for number in range(500)}
 
 
@@ -135,59 +131,3 @@ def test_it_survives_new_keys_crashes_and_adoption(cluster):
     wait_until(lambda: late.heartbeat("p1").ok, 10, "a heartbeat")
     wait_until(lambda: other.get("/v1/peers/p1").json()["home"] == "late", 10, "the adoption")
     wait_listed([other, late], wanted)
-
-
-def expect_held_back(older):
-    """A node whose first sync is stuck gives up after 5 s."""
-    began = time.monotonic()
-
-    def has_waited():
-        assert not older.status()["converged"] and older.get("/v1/peers/large").status_code == 503
-        assert not older.get("/ready").ok
-        return time.monotonic() > began + 7
-
-    wait_until(has_waited, 30, "the time after which it would give up")
-
-
-@pytest.mark.parametrize("is_orphan", [False, True])
-@pytest.mark.parametrize("release", OLDER, ids=lambda release: release.version)
-def test_older_node_serves_only_without_it(cluster, release, is_orphan):
-    other, home = cluster.start(2)
-    wanted = {"first": {}, "large": LARGE, "last": {}}
-    for peer_id, metadata in wanted.items():
-        register(home, peer_id, metadata)
-    wait_listed([other], wanted)
-    if is_orphan:
-        home.stop()
-    cluster.program = program(release)
-    older = cluster.add("older", seeds=[other])
-    expect_held_back(older)
-    assert other.said("cluster.incompatible") and "512" in other.status()["outdated"]["text"]
-    assert older.said("node.too_old") or release.version == "0.1.0"
-    refused = register(other, "second")
-    assert refused.status_code == 413 and "upgrade" in refused.json()["error"]
-    assert register(other, "large", port=2).ok
-    assert register(other, "large", {}).ok
-    older.wait_converged(30)
-    wait_listed([older], {**wanted, "large": {}})
-
-
-@pytest.mark.release_check("builds an intermediate release")
-def test_older_seed_does_not_make_it_serve(cluster):
-    register(cluster.start(1)[0], "large")
-    cluster.program = program(RELEASES[5])
-    seed = cluster.add("seed")
-    wait_until(lambda: seed.said("node.too_old"), 10, "its error")
-    older = cluster.add("older", seeds=[seed])
-    wait_until(lambda: older.status()["synced"], 30, "the end of its first sync")
-    assert older.get("/v1/peers/large").status_code == 503
-
-
-@pytest.mark.release_check("builds an intermediate release")
-def test_static_service_waits_for_the_upgrade(cluster):
-    cluster.program = program(RELEASES[5])
-    older = cluster.add("older")
-    cluster.program = NODE
-    home = cluster.add("home", ["--service", f"web 127.0.0.1:1 id=s check=none meta.a={'x' * 600}"])
-    wait_until(lambda: home.said("service.too_large"), 15, "the warning")
-    wait_listed([older.replace(NODE)], {"s": {"a": "x" * 600}})

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`"permanent":true` in the API, in the libraries and beside release 1.6.0. The simulator's suite
+"""`"permanent":true` in the API, in the libraries and across a rollback. The simulator's suite
 `permanent` tests the rules."""
 
 import socket
@@ -8,7 +8,7 @@ import pytest
 from aurora_p2p import AuroraP2PClient
 
 from harness import NODE, run, wait_until
-from releases import RELEASES, program
+from releases import PREVIOUS, program
 
 CLOSED = {"address": "127.0.0.1", "port": 9, "check": {}}
 
@@ -48,10 +48,9 @@ def test_javascript_client_registers_a_permanent_peer(node):
     assert record(node, "p")["permanent"]
 
 
-@pytest.mark.extended("builds an older release")
-@pytest.mark.release_check("builds an intermediate release")
+@pytest.mark.extended("builds the previous release")
 def test_flag_survives_a_rollback_in_which_the_record_changes(cluster):
-    previous = program(next(one for one in RELEASES if one.version == "1.6.0"))
+    previous = program(PREVIOUS)
     home, older = cluster.start(2)
     older.replace(previous)
     cluster.wait_all_alive()

@@ -12,9 +12,8 @@ import harness
 from aurora_p2p import AuroraP2PClient
 from harness import wait_until
 from lease_kinds import network  # noqa: F401  (fixture)
-from releases import RELEASES, program
 
-pytestmark = pytest.mark.extended("builds older releases")
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
 
 
 @pytest.fixture
@@ -170,21 +169,6 @@ def test_saved_orphan_keeps_its_maintenance_and_its_paused_check(network, port):
         wait_for(node, "web", maintenance=True, check=f"tcp://127.0.0.1:{port}", check_paused=True)
 
 
-@pytest.mark.release_check("builds an intermediate release")
-def test_release_1_4_reads_the_maintenance_of_an_adopted_peer(cluster, port):
-    home, other = cluster.start(2)
-    cluster.program = program(RELEASES[4])
-    old = cluster.add("old")
-    cluster.wait_all_alive()
-    assert home.register("web", address="127.0.0.1", port=port, check={}).ok
-    report(home, "web", maintenance=True, reason="new disk")
-    assert home.stop() == 0
-    assert other.heartbeat("web").ok
-    wait_for(old, "web", home="n1", maintenance=True, check=None)
-    report(old, "web", maintenance=False)
-    wait_for(other, "web", home="n1", maintenance=None, check_paused=True)
-
-
 # --- Reading ---
 
 
@@ -235,22 +219,6 @@ def test_large_mailbox_is_read_once_and_in_order_on_another_node(cluster):
     assert received == texts
     wait_until(lambda: read(home, "web", peek="true") == [], 5, "the home node's copies are gone")
     assert record(reader, "web")["home"] == "n0"
-
-
-@pytest.mark.uses_addons
-@pytest.mark.release_check("builds an intermediate release")
-def test_reader_alternates_between_this_release_and_1_4(cluster):
-    new = cluster.add("new")
-    cluster.program = program(RELEASES[4])
-    old = cluster.add("old")
-    cluster.wait_all_alive()
-    assert old.register("web", port=1234).ok and read(old, "web") == []
-    wait_for(new, "web", port=1234)
-    for number, node in enumerate((new, old, new, new, old)):
-        assert send(cluster.nodes[number % 2], "web", number).ok
-        assert read(node, "web", wait=10) == [number]
-        for each in cluster.nodes:
-            wait_for(each, "web", home=node.name, port=1234)
 
 
 @pytest.mark.uses_addons

@@ -206,10 +206,9 @@ def test_unconfirmed_write_does_not_excuse_a_much_later_404():
 
 
 @pytest.mark.parametrize("kind", INCONSISTENCIES)
-def test_inconsistency_is_permitted_during_a_fault_or_with_old_nodes(kind):
+def test_inconsistency_is_permitted_during_a_fault(kind):
     events = update(5) + [INCONSISTENT[kind]]
     assert check(events + fault("loss-30", 4)).violations() == []
-    assert check(events, has_old_nodes=True).violations() == []
 
 
 @pytest.mark.parametrize("events, is_late", [

@@ -7,11 +7,7 @@ import pytest
 from aurora_p2p import AuroraP2PClient
 
 from harness import aurora, ended, secret_file, wait_until
-from releases import RELEASES, program
 
-WITH_RELEASE = pytest.param(True, marks=[
-    pytest.mark.extended("builds an older release"),
-    pytest.mark.release_check("builds an intermediate release")])
 
 
 def start(node, service, **fields):
@@ -65,12 +61,8 @@ def test_invented_failed_starts_push_out_no_outage(node):
     assert node.session.delete(node.url("/v1/losses/db"), timeout=5).json()["cleared"] == 1
 
 
-@pytest.mark.parametrize("older", [False, WITH_RELEASE])
-def test_decisions_wait_for_their_own_service(cluster, older):
+def test_decisions_wait_for_their_own_service(cluster):
     node, witness = cluster.start(2)
-    if older:
-        witness.replace(program(next(one for one in RELEASES if one.version == "1.6.0")))
-        cluster.wait_all_alive()
     start(node, "db")
     decide(node, maintenance=True, weight=7)
     stop(node)

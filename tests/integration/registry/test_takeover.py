@@ -15,7 +15,6 @@ import pytest
 
 from harness import aurora, run, secret_file, wait_until
 from lease_kinds import network  # noqa: F401  (fixture)
-from releases import RELEASES, program
 from running import Running
 
 pytestmark = pytest.mark.extended("needs root", minutes=2)
@@ -493,24 +492,6 @@ def test_taken_over_static_service_can_be_removed(keyed, serve, remover):
             shutil.rmtree(home.data)
         keyed.launch(home)
     wait_removed(other, "db")
-
-
-@pytest.mark.release_check("builds an intermediate release")
-def test_node_of_release_1_4_keeps_its_static_services(keyed, serve):
-    server = serve()
-    home, other = keyed.plan(2)
-    home.program = program(RELEASES[4])
-    declare(home, server)
-    keyed.launch(home, other)
-    keyed.wait_all_alive()
-    register(home, server, "web")
-    wait_for(other, ["web", "db"], health="healthy")
-    home.stop()
-    wait_for(other, ["web"], home=other.name)
-    keyed.launch(home)
-    wait_for(other, ["db"], home=home.name, status="live")
-    server.status = 500
-    wait_for(home, ["web", "db"], health="unhealthy")
 
 
 def test_large_metadata_survives_a_takeover(keyed, serve):

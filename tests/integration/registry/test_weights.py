@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A peer's weight reaches every node from every route, and survives adoption and older nodes.
+"""A peer's weight reaches every node from every route, and survives adoption.
 clients/test_clients.py tests the libraries' choose()."""
 
 import re
@@ -8,9 +8,8 @@ import pytest
 from aurora_p2p import AuroraP2PClient, Identity
 
 from harness import BUILD, NODE, aurora, ended, run, wait_until
-from releases import RELEASES, program
 
-pytestmark = pytest.mark.extended("builds older releases")
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
 
 
 def record(node, peer_id):
@@ -55,16 +54,13 @@ def test_invalid_weight_is_named(cluster):
         assert service.returncode == 2 and "weight must" in service.stderr
 
 
-@pytest.mark.parametrize("release", [None, RELEASES[4]], ids=["current", "older"])
-def test_weight_survives_adoption(cluster, release):
+def test_weight_survives_adoption(cluster):
     home, witness = cluster.start(2)
     identity = Identity(bytes(32))
     signed = AuroraP2PClient(home.url(""), identity=identity, address="192.0.2.7", weight=7)
     signed.stop()
     home.register("reported", weight=300, health_report={"health": "healthy"})
     wanted = {signed.peer_id: (7, "unknown"), "reported": (300, "healthy")}
-    if release is not None:
-        cluster.program = program(release)
     adopter = cluster.add("adopter")
     cluster.wait_all_alive()
     wait_until(lambda: len(adopter.peers()) == 2, 10, "the peers")
@@ -74,8 +70,7 @@ def test_weight_survives_adoption(cluster, release):
         wait_until(lambda: adopter.heartbeat(peer_id).ok, 10, "a heartbeat")
         wait_until(lambda: record(witness, peer_id).get("home") == "adopter", 10, "the adoption")
         found = record(witness, peer_id)
-        assert found["weight"] == weight
-        assert release is not None or found["health"] == health
+        assert (found["weight"], found["health"]) == (weight, health)
 
 
 def test_srv_records_and_traefik_have_the_weight(cluster):
@@ -95,19 +90,3 @@ def test_srv_records_and_traefik_have_the_weight(cluster):
             {"url": "http://192.0.2.1:1"},
             {"url": "http://192.0.2.2:2", "weight": weight},
         ]
-
-
-@pytest.mark.release_check("builds an intermediate release")
-def test_older_node_shows_decisions_but_cannot_hold_a_weight(cluster):
-    home, older = cluster.start(2)
-    older.replace(program(next(one for one in RELEASES if one.version == "1.5.0")))
-    cluster.wait_all_alive()
-    older.register("theirs")
-    home.register("p", address="127.0.0.1")
-    aurora("--data", home.data, "weight", "p", "5")
-    aurora("--data", home.data, "maintenance", "--machine", "on")
-    assert home.session.delete(home.url("/v1/peers/p"), json={"exit": "stopped"}).ok
-    home.register("p", address="127.0.0.1", port=2)
-    wait_until(lambda: record(older, "p").get("port") == 2, 10, "the peer is back")
-    assert (record(older, "p")["weight"], record(older, "p")["maintenance"]) == (5, True)
-    assert home.post("/v1/peers/theirs/health", {"weight": 2}).status_code == 503

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the simulator cannot show of competing writes: real sockets, and older nodes."""
+"""What the simulator cannot show of competing writes: real sockets, and upgrades."""
 
 import json
 import socket
@@ -48,12 +48,11 @@ def test_thawed_node_refuses_only_abandoned_writes(cluster):
     assert state_of(frozen) == (1, False)
 
 
-@pytest.mark.extended("builds older releases")
-@pytest.mark.release_check("builds an intermediate release")
+@pytest.mark.extended("builds the previous release")
 def test_maintenance_survives_an_upgrade_and_a_rollback(cluster):
     nodes = [cluster.add(name) for name in "ab"]
     current = nodes[0].program
-    older = releases.program(next(one for one in releases.RELEASES if one.version == "1.5.0"))
+    older = releases.program(releases.PREVIOUS)
     port, is_on = 1, False
 
     def expect_state():
@@ -124,14 +123,7 @@ def test_deregistration_survives_new_keys_for_the_whole_cluster(cluster, tmp_pat
     wait_until(lambda: list(node.peers()) == list(home.peers()) == ["stays"], 30, "it stays gone")
 
 
-@pytest.mark.extended("builds older releases")
-@pytest.mark.release_check("builds an intermediate release")
-def test_quick_changes_of_maintenance_all_apply_beside_a_member_of_release_1_4(cluster):
-    """That release makes `seq` count milliseconds, which is too coarse for stamps."""
-    node = cluster.add("a")
-    cluster.program = releases.program(releases.RELEASES[4])
-    cluster.add("b")
-    cluster.wait_all_alive(30)
+def test_quick_changes_of_maintenance_all_apply(node):
     assert node.register("web").ok
     for turn in range(20):
         is_on = turn % 2 == 0

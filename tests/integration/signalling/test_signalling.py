@@ -14,7 +14,7 @@ import pytest
 import websockets
 
 from harness import Cluster, Node
-from releases import RELEASES, program
+from releases import PREVIOUS, TODAY, program
 
 Message = Dict[str, Any]
 HEARD_WITHIN_S = 10  # long enough for a busy machine
@@ -72,14 +72,11 @@ class Torrenter(Guest):
         return str((await self.hear(answer=ANY))["offer_id"])
 
 
-@pytest.mark.extended("builds older releases")
-@pytest.mark.parametrize("release", RELEASES[1:], ids=lambda release: release.version)
-async def test_torrents_are_shared_with_clients_at_older_nodes(
-    cluster: Cluster, release: Any
-) -> None:
-    cluster.program = program(release)
+@pytest.mark.extended("builds the previous release")
+async def test_torrents_are_shared_with_clients_at_older_nodes(cluster: Cluster) -> None:
+    cluster.program = program(PREVIOUS)
     old = cluster.add("old")
-    cluster.program = program(type(release)("today", ""))
+    cluster.program = program(TODAY)
     new = cluster.add("new")
     cluster.wait_all_alive()
     one = await Torrenter.at(old, "/tracker")

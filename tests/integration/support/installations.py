@@ -16,7 +16,7 @@ STATIC = BUILD / "static"
 BOOTS = int(os.environ.get("AURORA_TEST_BOOTS", "1"))
 LONG = BOOTS > 1
 only_long = pytest.mark.skipif(not LONG, reason="runs in `make test-systemd`")
-OLD = next(release for release in releases.RELEASES if release.version == "1.4.0")
+OLD = releases.PREVIOUS
 
 
 def install_packages(host, files, status=0):
