@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Measures how long a backlog of queued messages takes to reach a recipient at another node, and
-how long a sender waits for `delivered`. Both are compared with release 1.3.0 in the same run."""
+how long a sender waits for `delivered`. Both are compared with the last release."""
 
 import statistics
 import time
@@ -8,15 +8,14 @@ import time
 from harness import wait_until
 from measure import in_turns
 from nodes import cluster_in
-from releases import RELEASES, TODAY, program
+from releases import PREVIOUS, TODAY, program
 from table import row
 
 BACKLOG = 1000
-ROUNDS = 3  # 1.3.0 needs more than 20 s for each
+ROUNDS = 3
 SENDS = 50
 TEXT = "x" * 100
 MAILBOX = "/v1/peers/kai/messages"
-OLD = RELEASES[3]
 
 
 def send(node, number, state):
@@ -56,13 +55,14 @@ def one_round(folder, release):
 
 def backlog(folder, _seconds):
     seen = in_turns(
-        {"ours": lambda: one_round(folder, TODAY), "old": lambda: one_round(folder, OLD)}, ROUNDS
+        {"ours": lambda: one_round(folder, TODAY), "old": lambda: one_round(folder, PREVIOUS)},
+        ROUNDS,
     )
 
     def column(at, factor=1):
         return [[one[at] * factor for one in seen[who]] for who in ("ours", "old")]
 
-    of = f"release {OLD.version}"
+    of = f"release {PREVIOUS.version}"
     what = "time to deliver 1,000 queued messages to another node"
     return [
         row(f"{what} (s)", *column(0), of, demand="value <= 1"),

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Compares the response times of clients that send requests back to back with an earlier release.
+"""Compares the response times of clients that send requests back to back with the last release.
 
 A timer on a request's path shows as a result of several milliseconds. Both releases run at the same
 time and take turns every few requests: a request that takes 0.2 ms depends more on the core that
@@ -15,7 +15,7 @@ import time
 from functools import partial
 
 from beside_consul import Aurora, Connection, under_load
-from beside_releases import PREVIOUS, compared, programs
+from beside_releases import compared, programs
 from harness import free_port, wait_until
 from loads import CONNECTIONS, SEQUENCE
 from measure import in_turns, median
@@ -252,7 +252,7 @@ def sequential(folder, _seconds):
         pool = stack.enter_context(concurrent.futures.ThreadPoolExecutor(CLIENTS_MAX))
         systems = {
             name: stack.enter_context(routes(folder, path))
-            for name, path in programs(PREVIOUS).items()
+            for name, path in programs().items()
         }
         for title, prepare, route, count in CASES:
             with contextlib.ExitStack() as connections:
@@ -261,7 +261,7 @@ def sequential(folder, _seconds):
                     senders = [prepare(Client(connections, *pairs[route])) for _ in range(count)]
                     turns[name] = partial(turn, pool, senders)
                 seen = in_turns(turns, TURNS)
-            yield compared(f"sequential requests: {title} (ms)", seen, "ms", PREVIOUS)
+            yield compared(f"sequential requests: {title} (ms)", seen, "ms")
 
 
 def registration_rate(folder, path, seconds):
@@ -273,8 +273,8 @@ def registration_rate(folder, path, seconds):
 
 def concurrent_rows(folder, seconds):
     """Each round has new nodes, so that no release pays for the peers of an earlier round."""
-    paths = programs(PREVIOUS)
+    paths = programs()
     rate = partial(registration_rate, folder, seconds=seconds or LOAD_SECONDS)
     seen = in_turns({name: partial(rate, path) for name, path in paths.items()})
     what = f"registrations per second from {CONNECTIONS} clients"
-    yield compared(what, seen, "rps", PREVIOUS, "ratio >= 1")
+    yield compared(what, seen, "rps", "ratio >= 1")

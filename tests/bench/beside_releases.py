@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Compares this build with earlier releases: the memory of an idle node, a million peers, and many
+"""Compares this build with the last release: the memory of an idle node, a million peers, and many
 nodes that start together.
 
-The releases are built from the git history, with optimisation."""
+The release is built from the git history, with optimisation."""
 
 import contextlib
 import time
@@ -13,10 +13,12 @@ from harness import NODE
 from joining import Homes, join
 from measure import column, in_turns, median, memory_bytes, progress
 from nodes import LASTING, cluster_in, registering_at
-from releases import RELEASES, program
+from releases import PREVIOUS, program
 from table import row
 
-SMALLEST, PREVIOUS = RELEASES[2], RELEASES[3]  # 1.2.0 had the smallest idle nodes
+# The demands allow for the noise between two runs of the same program.
+NO_HIGHER, NO_LOWER = "ratio <= 1.05", "ratio >= 0.95"
+RIVAL = f"release {PREVIOUS.version}"
 IDLE_NODES = 30
 IDLE_S = 20
 MILLION = 1000000
@@ -25,20 +27,19 @@ SETTLE_S = 3  # a node returns the memory that it needed only for catching up
 CATCH_UP_S = 300
 
 
-def programs(release):
-    return {"here": NODE, "old": program(release, is_optimised=True)}
+def programs():
+    return {"here": NODE, "old": program(PREVIOUS, is_optimised=True)}
 
 
-def compared(what, seen, key, release, demand=""):
-    of = f"release {release.version}"
-    return row(what, column(seen, "here", key), column(seen, "old", key), of, demand)
+def compared(what, seen, key, demand=""):
+    return row(what, column(seen, "here", key), column(seen, "old", key), RIVAL, demand)
 
 
 def idle(folder, seconds):
     """Both clusters run at the same time. The nodes of each share the pages of their program."""
     with contextlib.ExitStack() as stack:
         clusters = {}
-        for name, path in programs(SMALLEST).items():
+        for name, path in programs().items():
             clusters[name] = stack.enter_context(cluster_in(folder))
             clusters[name].program = path
             clusters[name].start(IDLE_NODES)
@@ -48,12 +49,12 @@ def idle(folder, seconds):
             for name, one in clusters.items()
         }
     what = f"memory per idle node in a cluster of {IDLE_NODES} (PSS, MB)"
-    yield compared(what, seen, "mb", SMALLEST, "ratio <= 1")
+    yield compared(what, seen, "mb", "ratio <= 1")
 
 
 def catching_up(folder, _seconds):
     """A new node of each version copies a million peers from the same ten nodes (joining.py)."""
-    paths = programs(PREVIOUS)
+    paths = programs()
 
     def measured(path):
         with cluster_in(folder) as cluster:
@@ -67,9 +68,9 @@ def catching_up(folder, _seconds):
     with Homes(MILLION) as homes:
         seen = in_turns({name: partial(measured, paths[name]) for name in paths}, 3)
     what = f"time for a new node to sync {MILLION:,} peers (s)"
-    yield compared(what, seen, "s", PREVIOUS, "ratio <= 0.7")
+    yield compared(what, seen, "s", NO_HIGHER)
     what = f"memory per peer with {MILLION:,} peers (PSS, bytes)"
-    yield compared(what, seen, "bytes", PREVIOUS, "value <= 400")
+    yield compared(what, seen, "bytes", "value <= 400")
 
 
 def held_by_three(folder, path):
@@ -88,19 +89,18 @@ def held_by_three(folder, path):
 
 
 def capacity(folder, _seconds):
-    seen = {name: [held_by_three(folder, path)] for name, path in programs(PREVIOUS).items()}
+    seen = {name: [held_by_three(folder, path)] for name, path in programs().items()}
     what = f"peers accepted by three nodes from one client (out of {MILLION:,})"
-    yield compared(what, seen, "peers", PREVIOUS)
+    yield compared(what, seen, "peers")
 
 
 def starting_together(folder, _seconds):
-    """Uses fewer nodes than crowd.py, because 1,000 nodes of the old release do not converge."""
-    paths = programs(PREVIOUS)
+    paths = programs()
     seen = {
         name: [crowd.start_together(folder, path, CROWD_NODES, crowd.in_a_loop)]
         for name, path in paths.items()
     }
     if any(one["s"] is None for [one] in seen.values()):
         raise RuntimeError(f"{CROWD_NODES} nodes did not converge: {seen}")
-    yield compared(f"time for {CROWD_NODES} nodes to form a cluster (s)", seen, "s", PREVIOUS)
-    yield compared("CPU time to join, per pair of nodes (us)", seen, "cpu_us", PREVIOUS)
+    yield compared(f"time for {CROWD_NODES} nodes to form a cluster (s)", seen, "s")
+    yield compared("CPU time to join, per pair of nodes (us)", seen, "cpu_us")

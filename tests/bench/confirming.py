@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Measures what the registry's guarantees cost: writes with wait=none and memory per peer beside
-release 1.4.0, which had no confirmation, and a restart beside a join."""
+the last release, and a restart beside a join."""
 
 import contextlib
 import itertools
@@ -10,15 +10,13 @@ from functools import partial
 import requests
 
 from beside_consul import Aurora, Connection, under_load
-from beside_releases import SETTLE_S, compared, programs
+from beside_releases import NO_HIGHER, NO_LOWER, SETTLE_S, compared, programs
 from harness import wait_until
 from loads import CONNECTIONS, SEQUENCE
 from measure import column, in_turns, median, memory_bytes
 from nodes import LASTING, cluster_in, fill
-from releases import RELEASES
 from table import row
 
-UNCONFIRMED = RELEASES[4]
 TURNS = 25
 REQUESTS = 20  # per turn
 PEERS = 100000
@@ -27,7 +25,6 @@ serials = itertools.count()
 
 
 def registration(name):
-    """Release 1.4.0 ignores the parameter."""
     method, path, body = Aurora.registration(name, "load")
     return method, f"{path}?wait=none", body
 
@@ -50,7 +47,7 @@ def rate(folder, path, seconds):
 
 
 def without_waiting(folder, seconds):
-    paths = programs(UNCONFIRMED)
+    paths = programs()
     with contextlib.ExitStack() as stack:
         turns = {}
         for name, path in paths.items():
@@ -61,10 +58,10 @@ def without_waiting(folder, seconds):
         seen = in_turns(turns, TURNS)
     for kind, title in (("registration", "registration with wait=none"), ("heartbeat", "heartbeat"),
                         ("lookup", "lookup")):  # fmt: skip
-        yield compared(f"latency of a {title} (ms)", seen, kind, UNCONFIRMED, "ratio <= 1.1")
+        yield compared(f"latency of a {title} (ms)", seen, kind, NO_HIGHER)
     seen = in_turns({name: partial(rate, folder, paths[name], seconds or 1) for name in paths})
     what = f"registrations per second with wait=none from {CONNECTIONS} clients"
-    yield compared(what, seen, "rps", UNCONFIRMED, "ratio >= 0.9")
+    yield compared(what, seen, "rps", NO_LOWER)
 
 
 def seconds_until_ready(node):
@@ -92,18 +89,11 @@ def join_and_restart(folder, path):
 
 
 def restart_and_memory(folder, _seconds):
-    paths = programs(UNCONFIRMED)
+    paths = programs()
     seen = in_turns({name: partial(join_and_restart, folder, paths[name]) for name in paths}, 3)
     what = f"time until a restarted node with {PEERS:,} peers is ready (s)"
     restarts, joins = column(seen, "here", "restart"), column(seen, "here", "join")
     yield row(what, restarts, joins, "a joining node", "ratio <= 3")
-    yield compared(what, seen, "restart", UNCONFIRMED)
+    yield compared(what, seen, "restart")
     what = f"memory per peer with {PEERS:,} peers (PSS, bytes)"
-    yield compared(what, seen, "bytes", UNCONFIRMED, "ratio <= 1.05")
-
-
-def memory(folder, _seconds):
-    paths = programs(RELEASES[-1])
-    seen = in_turns({name: partial(join_and_restart, folder, paths[name]) for name in paths}, 3)
-    what = f"memory per peer with {PEERS:,} peers (PSS, bytes)"
-    yield compared(what, seen, "bytes", RELEASES[-1], "ratio <= 1.05")
+    yield compared(what, seen, "bytes", NO_HIGHER)

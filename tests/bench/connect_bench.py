@@ -8,14 +8,14 @@ Two Chromium browsers, in networks of the same kind, use one site. The tests are
             waiting member sends with room.send(); both use aurora_room.js with its defaults
   password  the same, in a room with a password
   caller    from creating a client without a `connection` listener, which calls at once, until the
-            reply; beside the same call between two clients of release 1.10.0
+            reply; beside the same call between two clients of the last release
 
 Members' random IDs decide which one calls, so the waiting member gets the lowest and the highest ID
 in turn. A test with a failed run has no result.
 
 PeerJS uses its own PeerServer, behind the same HAProxy. It is given its own ID, the other's ID, and
 the site's STUN and TURN servers with credentials, so it requests none of them. Its channel is
-reliable and has no serialization. One server sends both libraries, compressed with zopfli; Aurora's
+reliable and has no serialization. One server sends both libraries, compressed with gzip; Aurora's
 are the bytes that the node serves.
 """
 
@@ -30,7 +30,8 @@ import uuid
 from pathlib import Path
 from typing import Any, Iterator, NamedTuple, Optional, Sequence
 
-from connect_lab import PEERJS, RELEASE, Browser, PageError, Tab, running_site
+from beside_releases import RIVAL
+from connect_lab import PEERJS, Browser, PageError, Tab, running_site
 from loads import require
 from measure import ROUNDS, Missing, progress
 from network_lab import Site
@@ -39,8 +40,8 @@ from table import row
 NETWORKS = {"home": "home NAT", "symmetric": "symmetric NAT", "443": "only port 443"}
 PACKAGES = {"haproxy": "haproxy", "turnserver": "coturn", "nft": "nftables", "npm": "npm",
             "dnsmasq": "dnsmasq-base", "certutil": "libnss3-tools", "chromium": "chromium",
-            "esbuild": "esbuild", "zopfli": "zopfli"}  # fmt: skip
-# Pages have an even number, so that each member calls equally often. The release's calls are slow.
+            "esbuild": "esbuild"}  # fmt: skip
+# Pages have an even number, so that each member calls equally often.
 RUNS = {"call": ROUNDS, "page": 8, "caller": 3}
 # Pages that are already open get this long to finish what they do after their start.
 IDLE_MS, IDLE_ROUND_TRIPS = 100, 8
@@ -66,7 +67,7 @@ class Comparison(NamedTuple):
 
 PEERJS_CALL = Variant("PeerJS call", "call", "peerjs", "peerjs.js")
 PEERJS_PAGE = Variant("PeerJS page", "page", "peerjs", "peerjs.js")
-RELEASE_CALLER = Variant(f"{RELEASE.version} caller", "caller", "client", "release.js")
+RELEASE_CALLER = Variant(f"caller of {RIVAL}", "caller", "client", "release.js")
 TESTS = {
     "call": Comparison("call", Variant("call", "call", "client", "aurora.js"),
                        PEERJS_CALL, "ratio <= 1.1"),
@@ -196,7 +197,7 @@ def runs_in_turns(visitors: Visitors, network: str, options: Options,
 
 def rows_of(network: str, test: Comparison, ours: list[Run], theirs: list[Run]) -> Rows:
     version = json.loads((PEERJS / "package.json").read_text(encoding="utf-8"))["version"]
-    rival = f"release {RELEASE.version}" if test.rival == RELEASE_CALLER else f"PeerJS {version}"
+    rival = RIVAL if test.rival == RELEASE_CALLER else f"PeerJS {version}"
     what = f"{network}: {test.title}"
     yield row(f"{what} (ms)", [run.ms for run in ours], [run.ms for run in theirs], rival,
               test.demand)  # fmt: skip

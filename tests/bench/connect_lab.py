@@ -10,7 +10,6 @@ import itertools
 import json
 import re
 import socket
-import subprocess
 import urllib.parse
 from pathlib import Path
 from typing import Any, Iterator, Optional
@@ -20,7 +19,7 @@ import websockets
 import npm
 from harness import run, wait_until
 from network_lab import Server, Site, stop
-from releases import RELEASES, ROOT
+from releases import PREVIOUS, ROOT
 from rtc_peers import TIMEOUT_S, client_root
 from site_templates import haproxy, replaced
 
@@ -28,7 +27,6 @@ HERE = Path(__file__).resolve().parent
 PAGE_URL = "https://host1.example.net/bench/page.html"
 SERVER_PORT = 9000  # in the host's own network namespace
 PEERJS = npm.PACKAGES / "peerjs"
-(RELEASE,) = (release for release in RELEASES if release.version == "1.10.0")
 PERMISSIONS = ("public", "read", "register", "send", "rooms")
 
 
@@ -38,7 +36,7 @@ class PageError(RuntimeError):
 
 def compressed(file: Path) -> bytes:
     """Compresses a library as the build does for the node."""
-    return subprocess.run(["zopfli", "-c", file], check=True, stdout=subprocess.PIPE).stdout
+    return gzip.compress(file.read_bytes(), 9)
 
 
 def bundle_in(client: Path, module: str, folder: Path) -> Path:
@@ -68,7 +66,7 @@ def write_files(host: Server, client: Optional[Path], has_release: bool) -> Path
         files[f"{module}.js"] = (compressed(bundle_in(client, module, host.folder)) if client
                                  else served_by(host, module))  # fmt: skip
     if has_release:
-        sources = client_root(RELEASE, host.folder) / "clients/web"
+        sources = client_root(PREVIOUS, host.folder) / "clients/web"
         files["release.js"] = compressed(bundle_in(sources, "aurora", host.folder))
     folder = host.folder / "files"
     folder.mkdir()

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Measures how long a node with 100,000 deletions on its disk takes to become ready after a
-restart, beside release 1.8.0, which first verified them all again."""
+restart, beside the last release."""
 
 import contextlib
 import json
@@ -11,14 +11,12 @@ from functools import partial
 from typing import Any, Dict, Iterator
 
 import requests
-from beside_releases import compared, programs
+from beside_releases import NO_HIGHER, compared, programs
 from harness import Node, wait_until
 from loads import SEQUENCE
 from measure import cpu_seconds, helper, in_turns, progress
 from nodes import LASTING, cluster_in
-from releases import RELEASES
 
-RIVAL = next(release for release in RELEASES if release.version == "1.8.0")
 DELETIONS, ROUNDS, TIMEOUT_S = 100000, 3, 300
 
 
@@ -60,7 +58,7 @@ def restarts(folder: pathlib.Path, _seconds: float) -> Iterator[Any]:
     """Each cluster has two nodes. The one that has signed the deletions restarts first."""
     with contextlib.ExitStack() as stack:
         pairs = {}
-        for name, path in programs(RIVAL).items():
+        for name, path in programs().items():
             cluster = stack.enter_context(cluster_in(folder, LASTING))
             cluster.program = path
             pairs[name] = cluster.start(2)
@@ -71,5 +69,5 @@ def restarts(folder: pathlib.Path, _seconds: float) -> Iterator[Any]:
         for index, who in enumerate(["their home node", "another node"]):
             seen = in_turns({name: partial(restart, pairs[name][index]) for name in pairs}, ROUNDS)
             what = f"{DELETIONS:,} deletions, {who} restarts"
-            yield compared(f"{what}: time until ready (s)", seen, "s", RIVAL, "ratio <= 0.2")
-            yield compared(f"{what}: CPU time (s)", seen, "cpu", RIVAL)
+            yield compared(f"{what}: time until ready (s)", seen, "s", NO_HIGHER)
+            yield compared(f"{what}: CPU time (s)", seen, "cpu")

@@ -14,15 +14,14 @@ import time
 
 import dns.message
 
+from beside_releases import NO_HIGHER, RIVAL, programs
 from harness import DEFAULT_CLUSTER, NODE, free_port, run, secret_file, wait_until
 from measure import Missing, cpu_seconds, memory_bytes, progress
 from mock_members import MockCluster
 from nodes import LASTING, cluster_in, fill
 from own_network import own_loopback
-from releases import RELEASES, program
 from table import row
 
-RIVAL = RELEASES[5]  # 1.5.0 visits all peers for each member that changes
 PEERS = int(os.environ.get("AURORA_BENCH_PEERS", "200000"))
 MEMBERS_COMPARED = int(os.environ.get("AURORA_BENCH_MEMBERS", "1000"))
 MEMBERS_MAX = int(os.environ.get("AURORA_BENCH_MEMBERS", "20000"))
@@ -208,11 +207,11 @@ def rows(title, ours, theirs, rival, demands):
 
 def beside_release(layout):
     def part(folder, _seconds):
-        paths = NODE, program(RIVAL, is_optimised=True)
+        paths = programs().values()
         ours, theirs = measure_all(folder, paths, MEMBERS_COMPARED, PEERS, layout)
-        demands = {"http": "ratio <= 0.05", "dns": "ratio <= 0.05"}
+        demands = {"http": NO_HIGHER, "dns": NO_HIGHER}
         title = f"{MEMBERS_COMPARED:,} members, {layout}"
-        return rows(title, ours, theirs, f"release {RIVAL.version}", demands)
+        return rows(title, ours, theirs, RIVAL, demands)
 
     return part
 

@@ -125,16 +125,6 @@ static void ask(struct span text)
     run_turns();
 }
 
-/* Lets a worker at a node of release 1.2.0 do the job. */
-static void ask_old_node(struct span text)
-{
-    stage_member(stage, STAGE_OTHER, "n2", "1.2.0");
-    stage_peer(stage, STAGE_OTHER, "old", "old", "{}");
-    busy_say(asker, "{\"type\":\"ask\",\"id\":\"1\",\"query\":\"archetype=old\",\"data\":", text,
-             "}");
-    run_turns();
-}
-
 static void say_result(struct span text)
 {
     unsigned long long job = busy_wait_for_job();
@@ -361,7 +351,6 @@ static const struct {
     {"connect: send, wait", send_and_wait, LONG_BYTES},
     {"connect: publish", publish, LONG_BYTES},
     {"connect: ask", ask, LONG_BYTES},
-    {"connect: ask 1.2.0", ask_old_node, LONG_BYTES},
     {"connect: result", answer, LONG_BYTES},
     {"POST job as text", post_job, LONG_BYTES},
     {"result of POST", answer_post, LONG_BYTES},

@@ -15,24 +15,22 @@ import crowd
 import watch_parts
 from beside_consul import (INSTANCES, Aurora, back_to_back, detection_s, memory_mb, under_load,
                            watched)
-from beside_releases import SETTLE_S, compared, programs
+from beside_releases import NO_HIGHER, NO_LOWER, SETTLE_S, compared, programs
 from joining import Homes, join
 from loads import CONNECTIONS, SEQUENCE, ask, ask_each
 from measure import in_turns, median, memory_bytes
 from nodes import LASTING, cluster_in, fill, single_node
 from reads import path_of
-from releases import RELEASES
 from spreading import SEED, SPACING_S, Observer
 from writes import HEARTBEAT_IDS, heartbeats, register
 
-LAST = RELEASES[-1]
 PEERS, CROWD_NODES, REGISTRATIONS, IDLE_S = 200000, 100, 40, 10
 
 
 def rows(seen):
     for what in seen["here"][0]:
-        demand = "ratio >= 0.95" if "per second" in what else "ratio <= 1.05"
-        yield compared(what, seen, what, LAST, demand)
+        demand = NO_LOWER if "per second" in what else NO_HIGHER
+        yield compared(what, seen, what, demand)
 
 
 def in_new_clusters(measure, rounds, folder, seconds):
@@ -43,7 +41,7 @@ def in_new_clusters(measure, rounds, folder, seconds):
             cluster.program = path
             return measure(cluster, seconds or 1)
 
-    return rows(in_turns({key: partial(turn, one) for key, one in programs(LAST).items()}, rounds))
+    return rows(in_turns({key: partial(turn, one) for key, one in programs().items()}, rounds))
 
 
 def three_nodes(cluster, seconds):
@@ -84,7 +82,7 @@ def propagation(folder, _seconds):
 
     with contextlib.ExitStack() as stack:
         turns = {}
-        for name, path in programs(LAST).items():
+        for name, path in programs().items():
             cluster = stack.enter_context(cluster_in(folder))
             cluster.program = path
             turns[name] = partial(turn, Observer(cluster.start(cost.NODES)), random.Random(SEED))
@@ -97,7 +95,7 @@ def idle(folder, _seconds):
                  "idle: CPU per node (ms/s)": mean(seen["cpu_ms"]),
                  "idle: UDP payload sent per node (B/s)": mean(seen["sent"])}]  # fmt: skip
 
-    builds = {name: path.parent for name, path in programs(LAST).items()}
+    builds = {name: path.parent for name, path in programs().items()}
     return rows({key: titled(one) for key, one in cost.of_builds(folder, builds, IDLE_S).items()})
 
 

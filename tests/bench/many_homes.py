@@ -12,22 +12,20 @@ import time
 from functools import partial
 
 from beside_consul import Aurora, Connection
-from beside_releases import compared, programs
+from beside_releases import NO_HIGHER, compared, programs
 from harness import DEFAULT_CLUSTER, wait_until
 from measure import Missing, alone, column, in_turns
 from mock_members import SPREAD_BATCH, SPREAD_NEWS, MockCluster
 from own_network import own_loopback
 from nodes import LASTING, cluster_in, cpu_of
-from releases import RELEASES
 from table import row
 
 NODES, NODES_RATE = 30, 30
 MOCKS, MOCKS_RATE = int(os.environ.get("AURORA_BENCH_MEMBERS", "5000")), 1000
 SECONDS, WARM_UP_S, ROUNDS, SEED = 3, 1, 3, 1
-BASELINE = RELEASES[5]  # 1.5.0 broadcasts a separate HEAD after each of these writes
 COUNTERS = {"verified": "aurora_signatures_verified_total", "packets": "aurora_packets_out_total"}
 ANNOUNCE = 15
-HEAD_DELAY_S, ATTACH_PAUSE_S, ATTACH_VERSION = 0.5, 0.02, 9  # as in gossip/records/head.c
+HEAD_DELAY_S, ATTACH_PAUSE_S = 0.5, 0.02  # as in gossip/records/head.c
 CHILDREN = 3  # each node receives a broadcast once, so one node in three forwards it to three
 serials = itertools.count()
 
@@ -100,7 +98,7 @@ class Writers(MockCluster):
             is_lone = home.signed_head and at >= attached.get(home, -1) + ATTACH_PAUSE_S
             payload = [home.register(f"{next(serials):036}", ["a"])]
             timers.setdefault(home, at + HEAD_DELAY_S)
-            if is_lone and self.protocol >= ATTACH_VERSION:
+            if is_lone:
                 attached[home] = at
                 payload.append(home.head())
             yield at, self.hop(dice, SPREAD_BATCH, *payload)
@@ -124,15 +122,15 @@ def among_mocks(folder, path, seconds):
 
 
 def rows(measure, title, demand, folder, seconds):
-    paths = programs(BASELINE)
+    paths = programs()
     turns = {name: partial(measure, folder, paths[name], seconds or SECONDS) for name in paths}
     seen = in_turns(turns, ROUNDS)
     what, ours = f"{title}: CPU time per node and write (us)", partial(column, seen, "here")
-    yield compared(what, seen, "cpu_us", BASELINE, demand)
+    yield compared(what, seen, "cpu_us", demand)
     yield row(what, ours("cpu_us"), ours("verify_us"), "verifying one signature")
-    yield compared(f"{title}: verifications per node and write", seen, "verified", BASELINE)
-    yield compared(f"{title}: packets sent per node and write", seen, "packets", BASELINE)
+    yield compared(f"{title}: verifications per node and write", seen, "verified")
+    yield compared(f"{title}: packets sent per node and write", seen, "packets")
 
 
-large = partial(rows, among_mocks, f"{MOCKS:,} mocks, {MOCKS_RATE:,} writes/s", "ratio <= 0.5")
+large = partial(rows, among_mocks, f"{MOCKS:,} mocks, {MOCKS_RATE:,} writes/s", NO_HIGHER)
 small = partial(rows, among_nodes, f"{NODES} nodes, {NODES_RATE} writes/s", "")

@@ -15,7 +15,7 @@ from public_clients import CLIENTS, LIBRARY, Clients
 from public_crowd import KEEPALIVE_MIN_S
 from public_hosts import running_site
 from public_options import hosts_for_faults
-from releases import RELEASES, unpack
+from releases import PREVIOUS, unpack
 from table import row
 
 RECOVERY_MAX_S = 60
@@ -47,7 +47,7 @@ def measure(folder: pathlib.Path, library: pathlib.Path) -> dict[str, float]:
 
 
 def small(folder: pathlib.Path, _: Optional[float]) -> Iterator[dict[str, Any]]:
-    release, source = RELEASES[-1], folder / "source"
+    release, source = PREVIOUS, folder / "source"
     source.mkdir()
     unpack(release, source)
     ours = measure(folder / "small-today", LIBRARY)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Measures what saving costs, next to release 1.6.0: bytes written to the disk, and peak memory.
+"""Measures what saving costs, next to the last release: bytes written to the disk, and peak memory.
 
 Neither figure depends much on the speed or load of the machine."""
 
@@ -10,14 +10,12 @@ import re
 import time
 from typing import Any, Dict, Iterator, List, Optional
 
-from beside_releases import compared, programs
+from beside_releases import NO_HIGHER, compared, programs
 from harness import Cluster, Node, wait_until
 from measure import Missing, progress, run_text
 from nodes import LASTING, cluster_in, fill
-from releases import RELEASES
 from table import row
 
-BASELINE = RELEASES[6]  # the target for disk writes is a tenth of those of 1.6.0
 RENEWED_PEERS, HEARTBEAT_S, DAY_S = 1000, 100, 86400
 WRITEBACK_S = 35  # by then, the kernel has written what the registrations have left in its cache
 SECTOR_BYTES = 512
@@ -60,7 +58,7 @@ def bytes_written(folder: pathlib.Path, seconds: Optional[float]) -> Iterator[Ro
     """Three nodes share the peers, and the first has its own disk. Both clusters run at once."""
     clusters, disks = [], {}
     with contextlib.ExitStack() as stack:
-        for name, path in programs(BASELINE).items():
+        for name, path in programs().items():
             cluster = stack.enter_context(cluster_in(folder, LASTING))
             cluster.program = path
             disks[name] = stack.enter_context(own_disk(cluster.folder / "n0"))
@@ -75,7 +73,7 @@ def bytes_written(folder: pathlib.Path, seconds: Optional[float]) -> Iterator[Ro
         seen = {name: [{"mb": (written_bytes(disks[name]) - before[name]) / days / 1e6}]
                 for name in disks}  # fmt: skip
     what = f"written per day, {RENEWED_PEERS:,} peers with a heartbeat every {HEARTBEAT_S} s (MB)"
-    yield compared(what, seen, "mb", BASELINE, "ratio <= 0.1")
+    yield compared(what, seen, "mb", NO_HIGHER)
 
 
 def peak_mb(node: Node) -> float:
@@ -126,14 +124,14 @@ def peaks(folder: pathlib.Path, program: pathlib.Path) -> Dict[str, float]:
 
 def peak_memory(folder: pathlib.Path, _seconds: Optional[float]) -> Iterator[Row]:
     """One node is home to all peers, and the other is measured."""
-    seen = {name: [peaks(folder, path)] for name, path in programs(BASELINE).items()}
+    seen = {name: [peaks(folder, path)] for name, path in programs().items()}
     what = f"peak memory after joining {HELD_PEERS:,} peers (VmHWM, MB)"
-    yield compared(what, seen, "join", BASELINE)
+    yield compared(what, seen, "join")
     [ours] = seen["here"]
     for key, when, most in (
         ("failure", "when their home node fails and returns", 1.7),
         ("restart", "at a restart", 2.5),
     ):
-        yield compared(f"peak memory {when} (VmHWM, MB)", seen, key, BASELINE)
+        yield compared(f"peak memory {when} (VmHWM, MB)", seen, key)
         yield row(f"  times the peak after joining, {when}", ours[key] / ours["join"],
                   demand=f"value <= {most}")  # fmt: skip

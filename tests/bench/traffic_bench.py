@@ -9,7 +9,7 @@ in its own namespaces. That takes root, half a core and eight minutes; one seed 
 Each machine also sends three requests a second through its own HAProxy (traffic_proxy.py).
 
     make bench-traffic
-    AGAINST=../old/build make bench-traffic           also measures another build, 1.6.0 or later
+    AGAINST=../old/build make bench-traffic           also measures another build
     SEEDS=7 EVENTS=hang,reboot make bench-traffic     a short run
     PARALLEL=3 make bench-traffic                     plays three seeds at the same time
 

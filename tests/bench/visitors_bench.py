@@ -19,13 +19,12 @@ import tempfile
 import time
 from typing import Any, Callable, Iterator, NamedTuple, Optional
 
-from beside_releases import programs
+from beside_releases import RIVAL, programs
 from harness import BUILD, NODE, Node
 from loads import require
 from measure import Missing, cpu_seconds, memory_bytes, progress
 from partitions import Unavailable
 from public_site import IS_REGISTERED, WAS_UNKNOWN, Site, Totals, is_ready, public_site
-from releases import RELEASES
 from table import row
 
 SIZES = "10000,30000,100000"
@@ -256,4 +255,4 @@ def visitors(folder: pathlib.Path, seconds: Optional[float]) -> Iterator[dict[st
 
 
 def beside_release(folder: pathlib.Path, seconds: Optional[float]) -> Iterator[dict[str, Any]]:
-    return rows(folder, seconds, programs(RELEASES[-1]), f"release {RELEASES[-1].version}")
+    return rows(folder, seconds, programs(), RIVAL)

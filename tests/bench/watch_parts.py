@@ -7,17 +7,16 @@ import pathlib
 import subprocess
 import time
 
+from beside_releases import NO_HIGHER, RIVAL, programs
 from harness import NODE
 from measure import cpu_seconds, helper, memory_bytes, progress
 from nodes import ACCUSATIONS, cluster_in, worst_states
-from releases import RELEASES, program
 from table import row
 
 WATCHERS = 10000
 RATE = 100
 SECONDS = 4
 ROUNDS = 3
-OLD = RELEASES[3]
 WHAT = f"{WATCHERS:,} watchers, {RATE} changes per second"
 
 
@@ -118,19 +117,18 @@ def watch(folder, seconds):
 
 def beside_release(folder, seconds):
     seconds = int(seconds or SECONDS)
-    paths = (NODE, program(OLD, is_optimised=True))
+    paths = programs().values()
     runs = [[of_node(folder, path, seconds) for path in paths] for _ in range(ROUNDS)]
     ours, old = map(by_key, zip(*runs))
 
     def compared(title, key, demand=""):
-        return row(f"{WHAT}: {title}", ours[key], old[key], f"release {OLD.version}", demand)
+        return row(f"{WHAT}: {title}", ours[key], old[key], RIVAL, demand)
 
     def never(title, key):
-        of = f"release {OLD.version}"
-        return row(f"{WHAT}: {title}", max(ours[key]), max(old[key]), of, "value <= 0")
+        return row(f"{WHAT}: {title}", max(ours[key]), max(old[key]), RIVAL, "value <= 0")
 
     return [
-        compared("median delay (ms)", "p50_ms", "ratio <= 0.5"),
+        compared("median delay (ms)", "p50_ms", NO_HIGHER),
         compared("p99 delay (ms)", "p99_ms"),
         compared("longest delay (ms)", "worst_ms"),
         compared("node CPU usage (cores)", "cores"),
