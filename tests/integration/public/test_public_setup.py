@@ -106,7 +106,7 @@ def test_upgrade_replaces_a_private_address_from_etc_hosts(lab: Lab) -> None:
     host.public(UP)
     files = "/etc/aurora/node.conf /etc/aurora/public/*"
     host.sh(f"systemctl stop aurora-public.timer; sed -i s/{host.address}/10.0.0.2/ {files}; "
-            "systemctl restart aurora aurora-turn")  # fmt: skip
+            f"rm {STATE}/applied-node; systemctl restart aurora aurora-turn")  # fmt: skip
     set_own_hosts_file(host, f"10.0.0.2 {NAME}")
     start_resolver(host)
     with host.closed("iifname lan oifname lan"):

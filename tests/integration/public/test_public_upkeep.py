@@ -21,7 +21,8 @@ from rtc_peers import TIMEOUT_S
 
 pytestmark = [pytest.mark.extended("needs root", minutes=6), *REQUIREMENTS]
 
-RULES = "nft -s list table inet aurora_public 2>&1 || true"
+# Leaves out the elements of sets and their number, which depend on the traffic.
+RULES = "nft -st list table inet aurora_public 2>&1 | grep -vw size || true"
 
 
 @pytest.fixture(name="lab", scope="module")
@@ -32,13 +33,14 @@ def lab_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Lab]:
 
 @pytest.fixture(name="host", scope="module")
 def upgraded_host(lab: Lab) -> PublicHost:
-    """Debian's coturn has taken the node's STUN port, and the operator has configured HAProxy."""
+    """Debian's coturn has taken the node's STUN port, and the operator has configured HAProxy.
+    The site lacks the permission `signalling`."""
     host = PublicHost(lab, 1)
     shutil.copy(UNIT_DIRECTORY / "nftables.service", host.folder / "units")
     (host.folder / "etc/nftables.conf").write_text("flush ruleset\n")
     host.do(release_installer(lab.folder / "release"))
     debian_packages.start_without(host)
-    host.public(UP)
+    host.public(f"{UP} --can read --can register --can send --can rooms")
     client = lab.allocate(host)
     host.sh("systemctl unmask coturn haproxy")  # as on a site that release 1.10.0 has set up
     debian_packages.update(host, "2.6.1")
