@@ -17,6 +17,8 @@
 /* Maximum size of a response. The largest valid one, with 10,000 peers of up to 2 KB each, is much
  * smaller. */
 #define ANSWER_MAX_BYTES (64u << 20)
+/* Room for an error message that quotes a URL or a path. */
+#define REASON_MAX_BYTES 1024
 
 static size_t client_on_body(char *data, size_t size, size_t count, void *context)
 {
@@ -211,18 +213,26 @@ enum exit_status client_status(long http)
     return http >= 400 ? EXIT_REFUSED : EXIT_NO_NODE;
 }
 
-const char *client_reason(const char *error)
+const char *client_reason(const char *url, const char *error)
 {
-    if (error == NULL || strncmp(error, "no such path", 12) != 0)
+    static _Thread_local char text[REASON_MAX_BYTES];
+
+    if (error != NULL && strncmp(error, "no such path", 12) == 0)
+        snprintf(text, sizeof text, "no such path: either the URL is wrong, or " CLIENT_TOO_OLD,
+                 url);
+    else if (error != NULL && strstr(error, "unknown query parameter") != NULL)
+        snprintf(text, sizeof text, CLIENT_TOO_OLD " (%s)", url, error);
+    else
         return error;
-    return "no such path; the node is too old for this command, or the URL is wrong";
+    return text;
 }
 
 static void client_explain(const char *url, long http, const json_t *answer, bool admin_may)
 {
     const char *error = json_text_of(answer, "error");
     output_say("%s returned HTTP %ld: %s", url, http,
-               error != NULL ? client_reason(error) : "no reason given; is this an Aurora node?");
+               error != NULL ? client_reason(url, error)
+                             : "no reason given; is this an Aurora node?");
     if (admin_is_refused(http, error))
         admin_explain();
     else if (http == 403 && error != NULL && strstr(error, "send its lease token") != NULL)
@@ -338,7 +348,7 @@ enum exit_status client_call(const struct client *client, const char *method, co
 enum exit_status client_call_next(struct client *client, const char *method, const char *path,
                                   const char *body, char **text, json_t **answer)
 {
-    struct call call = {.method = method, .path = path, .body = body, .returned_error = 400};
+    struct call call = {.method = method, .path = path, .body = body};
     enum exit_status status = call_each(client, &call, text, answer);
     if (call.node < client->nodes.count)
         client->nodes.last = call.node;

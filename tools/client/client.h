@@ -31,6 +31,10 @@ enum exit_status {
 /* Environment variable that holds a peer's lease token. */
 #define CLIENT_TOKEN "AURORA_TOKEN"
 
+/* The error for a node that lacks something that this program needs. Takes the node's URL. */
+#define CLIENT_TOO_OLD \
+    "the node at %s is too old for this client; upgrade it to Aurora 1.11.0 or later"
+
 struct client {
     struct nodes nodes;
     const char *token; /* lease token, or NULL */
@@ -45,8 +49,7 @@ struct client {
 enum exit_status client_call(const struct client *, const char *method, const char *path,
                              const char *body, char **text, json_t **answer);
 /* Like client_call, for a series of requests: the next call starts at the node that has responded.
- * A response with status 400 is returned with EXIT_REFUSED instead of being printed, so that the
- * caller can fall back to what older nodes understand. */
+ */
 enum exit_status client_call_next(struct client *, const char *method, const char *path,
                                   const char *body, char **text, json_t **answer);
 /* Like client_call with GET, but returns a node's response with status 404 instead of printing. */
@@ -76,8 +79,9 @@ const char *client_key_header(char line[CLIENT_KEY_BYTES], const char *end);
 CURL *client_handle(const char *url, const char *path);
 /* Makes curl write the response to this stream. Responses over 64 MiB fail. */
 void client_collect(CURL *, FILE *);
-/* Returns the text to show for a node's error message, which may be NULL. */
-const char *client_reason(const char *error);
+/* Returns the text to show for a node's error message, which may be NULL. A node that rejects a
+ * route or parameter as unknown is too old. The text lasts until this thread's next call. */
+const char *client_reason(const char *url, const char *error);
 /* Describes why the node did not answer. `fault` is the text in CURLOPT_ERRORBUFFER, or "". */
 const char *client_fault(const char *url, CURLcode, const char *fault);
 /* Returns the monotonic time in milliseconds. */

@@ -109,15 +109,14 @@ static char *why_not(const char *data, int error)
                                  : "select a different directory with --data or AURORA_DATA");
     if (is_service)
         return memory_format(
-            "cannot use the service without root. Releases before 1.4.0 do not support the "
-            "group " SERVICE_GROUP
-            ", so try sudo; `systemctl status aurora` shows whether it is stopped");
+            "cannot use the service without root; try sudo. `systemctl status aurora` shows "
+            "whether it is stopped");
     return memory_format("only root and the node's own user may open the data directory %s: "
                          "try sudo",
                          data);
 }
 
-static char *refusal_of(const json_t *answer)
+static char *refusal_of(const char *data, const json_t *answer)
 {
     const char *error = json_text_of(answer, "error");
     if (answer == NULL)
@@ -130,7 +129,7 @@ static char *refusal_of(const json_t *answer)
                 ? ""
                 : " (in a systemd unit: SupplementaryGroups=" SERVICE_GROUP ")");
     if (error != NULL && strncmp(error, "command: ", 9) == 0)
-        return memory_format("the node is too old for this command: upgrade and restart it");
+        return memory_format(CLIENT_TOO_OLD ", and restart it", data);
     return memory_format("the node rejected the command: %s",
                          error != NULL ? error : "no reason given");
 }
@@ -150,7 +149,7 @@ enum exit_status control_ask(const char *data, long timeout_ms, const char *comm
     if (json_is_true(json_object_get(answer, "ok")))
         return EXIT_DONE;
     free(*said);
-    *said = refusal_of(answer);
+    *said = refusal_of(data, answer);
     return answer == NULL ? EXIT_NO_NODE : EXIT_REFUSED;
 }
 

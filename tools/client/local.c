@@ -75,28 +75,20 @@ static char *address_of(const char *http)
     return text_join(http, "");
 }
 
-/* Returns "https://name:port" if the node itself serves TLS, or else NULL. Older releases do not
- * report whether they do. If they advertise an https URL with a different port, a proxy handles
- * TLS. */
+/* Returns "https://name:port" if the node itself serves TLS, or else NULL. */
 static char *encrypted_url(const json_t *ports, const char *address)
 {
     const char *told = json_text_of(ports, "http_url");
-    const json_t *certificate = json_object_get(ports, "certificate");
-    char *port = NULL, *url = NULL;
+    char *url = NULL;
+    if (json_text_of(ports, "certificate") == NULL)
+        return NULL;
     CURLU *parts = memory_own(curl_url());
-    bool is_https = told != NULL && strncmp(told, "https://", 8) == 0 &&
-                    curl_url_set(parts, CURLUPART_URL, told, 0) == CURLUE_OK &&
-                    curl_url_get(parts, CURLUPART_PORT, &port, CURLU_DEFAULT_PORT) == CURLUE_OK;
-    bool is_encrypted = certificate != NULL
-                            ? json_is_string(certificate)
-                            : is_https && strcmp(strrchr(address, ':') + 1, port) == 0;
-    if (is_encrypted && is_https && curl_url_set(parts, CURLUPART_PATH, "", 0) == CURLUE_OK &&
+    if (told != NULL && strncmp(told, "https://", 8) == 0 &&
+        curl_url_set(parts, CURLUPART_URL, told, 0) == CURLUE_OK &&
+        curl_url_set(parts, CURLUPART_PATH, "", 0) == CURLUE_OK &&
         curl_url_get(parts, CURLUPART_URL, &url, 0) == CURLUE_OK)
         url[strcspn(url + 8, "/") + 8] = '\0';
-    char *whole = !is_encrypted ? NULL
-                  : url != NULL ? text_join(url, "")
-                                : text_join("https://", address);
-    curl_free(port);
+    char *whole = url != NULL ? text_join(url, "") : text_join("https://", address);
     curl_free(url);
     curl_url_cleanup(parts);
     return whole;
@@ -159,8 +151,7 @@ static char *keys_in(const char *path)
 }
 
 /* Returns the keys to pin. The node keeps its old certificate if the file becomes unusable, so only
- * the node knows which one it serves. The file covers older releases, and a renewal that the node
- * is about to load. */
+ * the node knows which one it serves. The file covers a renewal that the node is about to load. */
 static char *pins_of(const char *folder, const json_t *ports)
 {
     const char *path = json_text_in(ports, "certificate"), *pin = json_text_of(ports, "pin");

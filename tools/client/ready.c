@@ -30,7 +30,7 @@ static long ready_ask(const struct request *request, const char *url, char why[R
         snprintf(why, REASON_BYTES, "cannot reach the node: %s",
                  has_more ? said.fault : curl_easy_strerror(said.code));
     else if (error != NULL)
-        snprintf(why, REASON_BYTES, "%s", client_reason(error));
+        snprintf(why, REASON_BYTES, "%s", client_reason(url, error));
     else
         snprintf(why, REASON_BYTES, "the server returned HTTP %ld; is this an Aurora node?",
                  said.http);

@@ -353,7 +353,7 @@ static bool session_say_fault(struct session *session, const struct websocket_fa
         output_say("cannot reach a node at %s: %s", session->url, fault->text);
     else
         output_say("%s returned HTTP %ld: %s", session->url, fault->status,
-                   client_reason(fault->text));
+                   client_reason(session->url, fault->text));
     if (admin_is_refused(fault->status, fault->text))
         admin_explain();
     return session->status != EXIT_NO_NODE && session->status != EXIT_NOT_READY &&
@@ -361,19 +361,15 @@ static bool session_say_fault(struct session *session, const struct websocket_fa
 }
 
 /* After a refusal, names the service, which a node that refuses the handshake would never learn.
- * Nodes before 1.7.0 reject that parameter with 400. */
+ * The parameter is sent even if it is empty: nodes that are too old for a session reject it, which
+ * reveals them without another request. */
 static struct websocket *session_open(const struct session *session, struct websocket_fault *fault)
 {
-    const struct client *client = &session->request->client;
+    bool names_service = session->was_refused && session->service != NULL;
+    auto_free char *name = client_escape(names_service ? session->service : "");
+    auto_free char *path = memory_format("/v1/connect?refused=%s", name);
 
-    if (session->was_refused && session->service != NULL) {
-        auto_free char *name = client_escape(session->service);
-        auto_free char *path = memory_format("/v1/connect?refused=%s", name);
-        struct websocket *websocket = websocket_open(client, session->url, path, fault);
-        if (websocket != NULL || fault->status != 400)
-            return websocket;
-    }
-    return websocket_open(client, session->url, "/v1/connect", fault);
+    return websocket_open(&session->request->client, session->url, path, fault);
 }
 
 /* Connects to the current node, and exchanges messages until the connection ends. Returns true if

@@ -99,13 +99,13 @@ enum exit_status session_run(struct session *);
 void session_register(struct session *, char *registration);
 /* Sends a message. Call this only while is_ready is true. */
 void session_send(struct session *, const char *text);
-/* Sends a message with attached bytes, which nodes older than 1.3.0 refuse. */
+/* Sends a message with attached bytes. */
 void session_send_bytes(struct session *, const char *text, const char *bytes, size_t len);
 /* Records a message as handled, and acknowledges it. Does nothing if `id` is NULL. Without a
  * connection, the message is delivered again later, and then acknowledged as a duplicate. */
 void session_confirm(struct session *, const char *id);
-/* Has a queued message delivered again after a growing delay. Without a connection, or with a node
- * before 1.5.0, the next connection gets it. */
+/* Has a queued message delivered again after a growing delay. Without a connection, the next
+ * connection gets it. */
 void session_reject(struct session *, const char *id);
 /* Ends the session and removes the peer. */
 void session_end(struct session *, enum exit_status);

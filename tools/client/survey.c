@@ -17,7 +17,7 @@
 #define CLOCK_METRIC "\naurora_time_seconds "
 
 /* The requests to a node's own HTTP port, in order. They are needed for the node that we were
- * given, for releases before 1.4.0, and for nodes that the cluster cannot reach, for example
+ * given, and for nodes that the cluster cannot reach, for example
  * because they lack a new key. Not every node has the routes marked `may_lack`. */
 static const struct question {
     const char *path, *name;

@@ -12,15 +12,11 @@
 #include "tools/client/memory.h"
 #include "tools/client/mistyped.h"
 
-/* The error with which nodes older than 1.5.0 reject the parameter, without making the change. */
-#define OLD_NODE_ERROR "wait: unknown query parameter"
-
 /* The load balancer configurations in docs/services/load-balancers.md stop using a peer within this
  * time. */
 #define DEFAULT_DELAY_MS 5000
 #define DELAY_MAX_MS     3600000
 
-#define CONFIRM_PROTOCOL 8 /* the first protocol version with confirmations */
 #define CONFIRM_AGAIN_MS 200
 #define READY_MS         1000
 #define REPEAT_MS        3000
@@ -68,9 +64,8 @@ bool write_check_wait(const struct request *request)
 
 void write_warn(const char *wait, const json_t *response)
 {
-    const json_t *confirmed = json_object_get(response, "confirmed");
     const json_t *unconfirmed = json_object_get(response, "unconfirmed");
-    json_int_t count = json_integer_value(confirmed);
+    json_int_t count = json_integer_value(json_object_get(response, "confirmed"));
     bool wants_all = wait != NULL && strcmp(wait, "all") == 0;
     const char *warning = json_text_of(response, "warning");
     uint64_t wanted;
@@ -79,11 +74,6 @@ void write_warn(const char *wait, const json_t *response)
         output_say("warning: %s", warning);
     if (!wants_all && (wait == NULL || !write_read_count(wait, &wanted) || wanted == 0))
         return;
-    if (confirmed == NULL) {
-        output_say("--wait %s: the change was made, but nodes older than 1.5.0 cannot confirm it",
-                   wait);
-        return;
-    }
     bool has_names = json_array_size(unconfirmed) > 0;
     if (wants_all ? !has_names : (uint64_t)count >= wanted)
         return;
@@ -92,7 +82,7 @@ void write_warn(const char *wait, const json_t *response)
                count == 1 ? "" : "s", has_names ? "; unconfirmed: " : "", has_names ? names : "");
 }
 
-/* Like client_call, but repeats the request without `wait` if the node is too old for it. */
+/* Like client_call, but adds --wait to the request. */
 static enum exit_status write_call(const struct request *request, struct client *client,
                                    const char *method, const char *path, const char *body,
                                    char **text, json_t **response)
@@ -102,18 +92,7 @@ static enum exit_status write_call(const struct request *request, struct client 
     if (wait == NULL)
         return client_call(client, method, path, body, text, response);
     auto_free char *with_wait = memory_format("%s?wait=%s", path, wait);
-    enum exit_status status = client_call_next(client, method, with_wait, body, text, response);
-    if (status == EXIT_DONE || *response == NULL)
-        return status;
-    json_auto_t *refusal = *response;
-    free(*text);
-    *text = NULL;
-    *response = NULL;
-    if (strcmp(json_text_in(refusal, "error"), OLD_NODE_ERROR) == 0)
-        return client_call(client, method, path, body, text, response);
-    output_say("%s returned HTTP 400: %s", client->nodes.urls[client->nodes.last],
-               json_text_in(refusal, "error"));
-    return status;
+    return client_call_next(client, method, with_wait, body, text, response);
 }
 
 bool write_may_confirm(const json_t *members, const json_t *name)
@@ -124,8 +103,7 @@ bool write_may_confirm(const json_t *members, const json_t *name)
     json_array_foreach(json_object_get(members, "members"), i, member) {
         const char *state = json_text_in(member, "state");
         if (json_equal(json_object_get(member, "name"), name) &&
-            (strcmp(state, "alive") == 0 || strcmp(state, "suspect") == 0) &&
-            json_integer_value(json_object_get(member, "protocol")) >= CONFIRM_PROTOCOL)
+            (strcmp(state, "alive") == 0 || strcmp(state, "suspect") == 0))
             return true;
     }
     return members == NULL;
@@ -217,7 +195,7 @@ static bool write_is_unconfirmed(const struct client *client, const json_t *resp
     size_t i;
 
     if (json_array_size(names) == 0)
-        return json_object_get(response, "confirmed") == NULL;
+        return false;
     json_auto_t *members = client_look(client, url, "/v1/members");
     json_array_foreach(json_object_get(members, "members"), i, member) {
         const char *state = json_text_in(member, "state");

@@ -24,7 +24,7 @@ bool write_check_wait(const struct request *);
  * requires. `wait` may be NULL. */
 void write_warn(const char *wait, const json_t *response);
 /* Returns true if the node with this name may still confirm, according to `members`, the
- * response of /v1/members. That may be NULL. A dead node or one older than 1.5.0 does not. */
+ * response of /v1/members. That may be NULL. A dead node does not. */
 bool write_may_confirm(const json_t *members, const json_t *name);
 /* Like request_ask, but applies --wait. */
 enum exit_status write_send(const struct request *, const char *method, const char *path,

@@ -82,7 +82,7 @@ static json_t *question_send(const struct client *client, const struct exchange 
             *status = client_status(said.http);
         output_say("%s: %s", url,
                    said.code != CURLE_OK ? client_fault(url, said.code, said.fault)
-                   : error != NULL       ? client_reason(error)
+                   : error != NULL       ? client_reason(url, error)
                                          : "this is not an Aurora node");
         json_decref(answer);
         if (said.http == 410)

@@ -164,7 +164,7 @@ static void ticket_keep(struct run_peer *peer, const json_t *message)
 }
 
 /* Our own check may have passed at another address than the listed one, so the node's decides.
- * `check_passed` is absent if no node checks the peer, and before release 1.8.0. */
+ * `check_passed` is absent if no node checks the peer. */
 static void readiness_report(const struct run_peer *peer, const json_t *response)
 {
     const char *failure = json_text_of(response, "check_failure");

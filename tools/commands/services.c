@@ -137,40 +137,13 @@ static void services_print(const json_t *services, bool is_extended)
     };
     size_t count = sizeof columns / sizeof *columns - (is_extended ? 0 : 2);
 
-    for (size_t i = 0; i < json_array_size(services); i++) { /* 1.5.0 has only `outage` */
-        json_t *service = json_array_get(services, i), *outage = json_object_get(service, "outage");
-
-        if (outage != NULL)
-            json_object_set(service, "last_loss", outage);
-        if (is_extended)
-            service_describe(service);
-    }
+    for (size_t i = 0; is_extended && i < json_array_size(services); i++)
+        service_describe(json_array_get(services, i));
     if (isatty(STDOUT_FILENO)) { /* one column near the name replaces the last two */
         memmove(&columns[3], &columns[2], (--count - 3) * sizeof *columns);
         columns[2] = (struct column){"INSTANCES", "instances"};
     }
     output_table(services, columns, count);
-}
-
-/* Requests the known services too, unless the node's release is too old for that. */
-static enum exit_status services_fetch_all(const struct request *request, json_t **response)
-{
-    struct client client = request->client;
-    auto_free char *text = NULL;
-    enum exit_status status =
-        client_call_next(&client, "GET", "/v1/services?known=true", NULL, &text, response);
-
-    if (*response == NULL || (status == EXIT_DONE && !request->wants_json))
-        return status;
-    json_decref(*response);
-    *response = NULL;
-    if (status == EXIT_DONE) {
-        output_json(text);
-        return status;
-    }
-    if (request_option(request, "all") != NULL)
-        output_say("this node's release does not know services that have no peers");
-    return request_ask(request, "GET", "/v1/services", NULL, response);
 }
 
 static enum exit_status services_show_one(const struct request *request)
@@ -205,13 +178,17 @@ static enum exit_status services_run(const struct request *request)
         return services_change(request);
     if (request->word_count > 0)
         return services_show_one(request);
-    enum exit_status status = is_extended
-                                  ? services_fetch_all(request, &response)
-                                  : request_ask(request, "GET", "/v1/services", NULL, &response);
+    const char *path = is_extended ? "/v1/services?known=true" : "/v1/services";
+    enum exit_status status = request_ask(request, "GET", path, NULL, &response);
     if (response == NULL)
         return status;
     const json_t *services = json_object_get(response, "services");
     size_t total = (size_t)count_of(response, "count");
+    const json_t *first = json_array_get(services, 0);
+    if (first != NULL && json_object_get(first, "lost") == NULL) {
+        output_say(CLIENT_TOO_OLD, request->client.nodes.urls[request->client.nodes.last]);
+        return EXIT_REFUSED;
+    }
     services_print(services, is_extended);
     if (total > json_array_size(services))
         output_say("showing %zu of %zu services, those with problems first",
@@ -221,15 +198,15 @@ static enum exit_status services_run(const struct request *request)
 
 /* --- aurora why SERVICE --- */
 
-/* Returns the service with its machines and departures. An older node's response has neither. */
+/* Returns the service with its machines and departures. On failure, prints an error and returns
+ * NULL. */
 static json_t *details_fetch(const struct request *request, const char *name)
 {
     auto_free char *service = service_path(name), *text = NULL;
     auto_free char *path = memory_format("%s?details=true", service);
-    struct client client = request->client;
     json_t *response = NULL;
 
-    (void)client_call_next(&client, "GET", path, NULL, &text, &response);
+    (void)client_call(&request->client, "GET", path, NULL, &text, &response);
     return response;
 }
 

@@ -13,7 +13,7 @@
 #include "tools/commands/services.h"
 #include "tools/commands/warnings.h"
 
-/* Piped output has only the fields of 1.6.0, since scripts rely on its lines and columns. */
+/* Piped output has only the first fields, since scripts rely on its documented lines. */
 #define PIPED_FIELD_COUNT 24
 
 static json_t *status_summary(const json_t *status)
@@ -247,7 +247,8 @@ static enum exit_status run_why(const struct request *request)
                                   : request_ask(request, "GET", path, NULL, &answer);
     if (status == EXIT_NOT_FOUND && answer != NULL) {
         if (!services_mention(request, request->words[0], false))
-            output_say("%s", client_reason(json_text_of(answer, "error")));
+            output_say("%s", client_reason(request->client.nodes.urls[request->client.nodes.last],
+                                           json_text_of(answer, "error")));
         return status;
     }
     json_t *events = json_object_get(answer, "events");

@@ -187,7 +187,7 @@ static void watching_say_why(const struct watching *watching)
     switch (watching->outcome) {
     case STREAM_REFUSED:
         output_say("%s returned HTTP %ld: %s", watching->url, watching->status,
-                   error != NULL ? client_reason(error)
+                   error != NULL ? client_reason(watching->url, error)
                                  : "no reason given; is this an Aurora node?");
         if (admin_is_refused(watching->status, error))
             admin_explain();
@@ -225,11 +225,6 @@ static bool is_refused(const struct watching *watching)
     /* The file may get a valid token at any time. */
     if ((watching->status == 401 || watching->status == 403) && getenv(ADMIN_TOKEN_FILE) != NULL &&
         (watching->rounds.is_persistent || watching->rounds.was_ever_heard))
-        return false;
-    /* A node of an older release lacks this filter, but may be upgraded, or be one of several.
-     */
-    if (strstr(watching->error, "serving: unknown") != NULL &&
-        (watching->rounds.is_persistent || watching->rounds.nodes->count > 1))
         return false;
     return watching->outcome == STREAM_REFUSED && watching->status >= 400 &&
            watching->status < 500 && watching->status != 429;

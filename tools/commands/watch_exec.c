@@ -72,7 +72,7 @@ static const char *list_fault(const char *url, const struct client_said *list)
     return NULL;
 }
 
-/* Returns why the node may lack peers, or NULL. Nodes before 1.6.0 do not report `complete`. */
+/* Returns why the node may lack peers, or NULL. */
 static const char *node_fault(const json_t *status)
 {
     if (status == NULL)
@@ -185,9 +185,11 @@ bool watch_exec_step(struct watch_exec *exec, const char *url)
     if (fault == NULL)
         fault = node_fault(status);
     json_auto_t *parsed = fault == NULL ? json_text_read(text, 0) : NULL;
-    /* Behind a load balancer, an older node may have responded, and ignored the filter. */
-    if (parsed != NULL && exec->is_serving && !json_is_true(json_object_get(parsed, "complete")))
-        fault = "it is still syncing, or too old for --serving";
+    /* Behind a load balancer, the list may come from another node than the status. */
+    const json_t *complete = json_object_get(exec->is_serving ? parsed : status, "complete");
+    auto_free char *too_old = memory_format(CLIENT_TOO_OLD, url);
+    if (parsed != NULL && !json_is_true(complete))
+        fault = complete != NULL ? "it is still syncing" : too_old;
     if (fault == NULL && json_is_array(json_object_get(parsed, "peers"))) {
         auto_free char *peers = memory_own(json_text_member(text, "peers"));
         exec->bad_lists = 0;

@@ -103,17 +103,3 @@ char *payload_read_job(const char *message, const json_t *said, size_t *len)
     *len = strlen(value);
     return value;
 }
-
-/* Extracts the content of an answer. Nodes of release 1.2.0 send JSON answers as strings that
- * contain JSON, which must be decoded twice. Newer nodes send a string only if the answer itself is
- * a string. For a string such as "42", which could come from either, assumes a newer node. */
-char *payload_read_answer(const char *message, const json_t *said, size_t *len)
-{
-    if (json_is_string(json_object_get(said, "data")) && payload_is_json(said)) {
-        char *text = read_string(said, len);
-        if (text[strcspn(text, JSON_TEXT_BLANKS "\"{[")] != '\0' && is_json(text, *len))
-            return text;
-        free(text);
-    }
-    return payload_read_job(message, said, len);
-}

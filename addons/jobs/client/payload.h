@@ -19,9 +19,7 @@ void payload_write(FILE *, const char *bytes, size_t len, enum payload_form);
 /* Returns the media type of the content, or NULL if it is not UTF-8. */
 const char *payload_type(const char *bytes, size_t len);
 
-/* Returns the content of a job exactly as it was sent. `said` is the parsed `message`. The caller
- * frees the result. */
+/* Returns the content of a job or its response exactly as it was sent. `said` is the parsed
+ * `message`. The caller frees the result. */
 char *payload_read_job(const char *message, const json_t *said, size_t *len);
-/* Like payload_read_job, but returns the content of an answer. */
-char *payload_read_answer(const char *message, const json_t *said, size_t *len);
 bool payload_is_json(const json_t *said);

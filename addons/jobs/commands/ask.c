@@ -52,7 +52,7 @@ static void show_answer(struct asking *asking, const char *text, const json_t *s
     if (asking->session.request->wants_json) {
         output_line(text);
     } else if (!is_nothing) {
-        auto_free char *bytes = payload_read_answer(text, said, &len);
+        auto_free char *bytes = payload_read_job(text, said, &len);
         output_bytes(stdout, bytes, len);
         /* Terminate JSON with a newline, for programs that read line by line. */
         bool lacks_end = len > 0 && bytes[len - 1] != '\n';
@@ -153,11 +153,7 @@ static void take_error(struct asking *asking, const char *text, const json_t *sa
                 {"lost", EXIT_LOST},
                 {"failed", EXIT_REFUSED}};
     const char *outcome = json_text_in(said, "outcome");
-    /* Nodes of release 1.2.0 cannot resume jobs, and refuse the request with status 400. */
-    bool is_unknown = json_integer_value(json_object_get(said, "status")) == 400 &&
-                      outcome[0] == '\0' && strstr(asking->type, "continue") != NULL;
-    if (is_unknown ||
-        (asking->was_lost && (strcmp(outcome, "nobody") == 0 || strcmp(outcome, "busy") == 0))) {
+    if (asking->was_lost && (strcmp(outcome, "nobody") == 0 || strcmp(outcome, "busy") == 0)) {
         say_lost(asking);
         return;
     }

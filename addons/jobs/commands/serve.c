@@ -30,10 +30,9 @@ struct serving {
     struct session session; /* must be first: serving_of() casts the pointer */
     const char *const *words;
     long slots;
-    int events;          /* epoll descriptor that watches all running commands */
-    int timer;           /* timerfd that triggers progress reports and retries */
-    struct works works;  /* oldest first */
-    bool takes_progress; /* the node accepts progress reports */
+    int events;         /* epoll descriptor that watches all running commands */
+    int timer;          /* timerfd that triggers progress reports and retries */
+    struct works works; /* oldest first */
     bool is_moving; /* our jobs are moving to another node; hold back results until it has them */
     bool is_leaving, has_left; /* we have stopped taking jobs; the node has confirmed the stop */
     bool is_forced;            /* a second signal has told us to stop at once */
@@ -149,7 +148,7 @@ static void message_answer(struct serving *serving, struct work *work)
 
 static void say_progress(struct serving *serving, struct work *work, bool has_ended)
 {
-    bool is_wanted = serving->takes_progress && !work->is_message && !work->is_unwanted;
+    bool is_wanted = !work->is_message && !work->is_unwanted;
     auto_free char *news = is_wanted ? child_news(&work->child, has_ended) : NULL;
     if (news != NULL)
         say(serving, result_progress(work->job, news));
@@ -159,7 +158,7 @@ static void say_progress(struct serving *serving, struct work *work, bool has_en
  * about the failure cannot include it. */
 static void job_fail(struct serving *serving, struct work *work, int status, const char *why)
 {
-    if (serving->takes_progress && work->output.len > 0)
+    if (work->output.len > 0)
         say(serving, result_progress(work->job, work->output.bytes));
     say(serving, result_failure(work->job, status, why));
     work_forget(serving, work);
@@ -181,7 +180,7 @@ static void work_end(struct serving *serving, struct work *work)
         work_forget(serving, work);
     } else if (status == 0) {
         output->type = payload_type(output->bytes, output->len);
-        if (output->warning != NULL && serving->takes_progress)
+        if (output->warning != NULL)
             say(serving, result_progress(work->job, "aurora: " OPEN_OUTPUT_WARNING "\n"));
         job_answer(serving, work);
     } else {
@@ -310,7 +309,7 @@ static void say_tickets(struct serving *serving)
 }
 
 /* Resumes our jobs on a new node, which has assigned them these numbers, in the order in which we
- * sent their tickets. Nodes of release 1.2.0 cannot resume jobs, and send no numbers. */
+ * sent their tickets. */
 static void works_continue(struct serving *serving, const json_t *numbers)
 {
     struct work *next;
@@ -360,7 +359,6 @@ static void hear_working(struct serving *serving, const json_t *said)
     serve_warning_print(&serving->session);
     free(serving->new_id);
     serving->new_id = NULL;
-    serving->takes_progress = json_is_true(json_object_get(said, "progress"));
     works_continue(serving, json_object_get(said, "continues"));
     start_next(serving); /* a command may have ended while we were offline */
     serving->has_left = serving->is_leaving;
@@ -563,8 +561,7 @@ static enum exit_status serve_run(const struct request *request)
         return EXIT_USAGE;
     if (!child_is_found(request->words[0]))
         return request_refuse(request, "%s: not found, or not executable", request->words[0]);
-    /* Pages of other sites could use the workers of release 1.2.0, and must still be able to. Those
-     * always had --archetype, and never --about. */
+    /* Pages of other sites may use a plain worker, which has --archetype and no --about. */
     serving.session.is_agent =
         request_option(request, "archetype") == NULL || request_option(request, "about") != NULL;
     session_name(name);

@@ -236,7 +236,6 @@ static void proxy_hear_working(struct proxy *proxy, const json_t *said)
     proxy_print_left_out(proxy);
     free(proxy->new_id);
     proxy->new_id = NULL;
-    proxy->server.takes_bytes = json_is_true(json_object_get(said, "bytes"));
     if (proxy_lends(proxy))
         lending_take(&proxy->server.links.lending, said);
     /* `open` counts the unfinished requests that the node has sent to the server itself. Wait for
@@ -285,7 +284,6 @@ static void proxy_on_ready(struct session *session, const char *text, const json
     proxy->new_id = output_cell(json_object_get(registered, "peer_id"));
     free(proxy->server.peer_id);
     proxy->server.peer_id = memory_own(strdup(json_text_in(registered, "peer_id")));
-    proxy->server.takes_bytes = false; /* until the node says that it accepts binary messages */
     proxy_say_slots(proxy);
 }
 

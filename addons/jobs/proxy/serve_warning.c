@@ -11,7 +11,7 @@
 /* Jobs wait while we ask the node, so give up soon. */
 #define STATUS_MS 2000
 
-/* Returns the member `open_to` of GET /v1/status, or NULL. Nodes before 1.4.0 do not have it. */
+/* Returns the member `open_to` of GET /v1/status, or NULL. */
 static json_t *node_open_to(const struct session *session)
 {
     const struct client client = {.timeout_ms = STATUS_MS};

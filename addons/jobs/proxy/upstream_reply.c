@@ -30,34 +30,15 @@ static size_t counted_bytes(const struct upstream *upstream, const json_t *messa
     return strlen(text);
 }
 
-/* Appends base64 data to a JSON object. Works on the text, because jansson is ten times slower with
- * such long strings. The caller frees the result. */
-static char *text_with_data(const char *object, struct span body)
-{
-    static const char name[] = ",\"encoding\":\"base64\",\"data\":\"";
-    size_t before = strlen(object) - 1, size = BASE64_SIZE(body.len);
-    char *text = memory_own(malloc(before + sizeof name + size + 2)), *at = text + before;
-    memcpy(text, object, strlen(object) + 1); /* the closing brace is overwritten */
-    memcpy(at, name, sizeof name);
-    at += sizeof name - 1;
-    at += base64_encode(BASE64_STANDARD, body.data, body.len, at, size);
-    memcpy(at, "\"}", sizeof "\"}");
-    return text;
-}
-
-/* Returns how many bytes the body adds to the message. */
-static size_t say_with_data(const struct upstream *upstream, const json_t *message,
-                            struct span body)
+static void say_with_data(const struct upstream *upstream, const json_t *message, struct span body)
 {
     auto_free char *head = memory_own(json_dumps(message, JSON_COMPACT));
-    if (body.data != NULL && upstream->takes_bytes && upstream->session->is_ready) {
+    if (!upstream->session->is_ready)
+        return;
+    if (body.data != NULL)
         session_send_bytes(upstream->session, head, (const char *)body.data, body.len);
-        return body.len;
-    }
-    auto_free char *text = body.data != NULL ? text_with_data(head, body) : NULL;
-    if (upstream->session->is_ready)
-        session_send(upstream->session, text != NULL ? text : head);
-    return text != NULL ? strlen(text) - strlen(head) : 0;
+    else
+        session_send(upstream->session, head);
 }
 
 size_t upstream_reply_result(const struct upstream *upstream, json_int_t job, json_t *message,
@@ -65,8 +46,8 @@ size_t upstream_reply_result(const struct upstream *upstream, json_int_t job, js
 {
     json_object_set_new(message, "type", json_string("result"));
     json_object_set_new(message, "job", json_integer(job));
-    size_t counted = say_with_data(upstream, message, body);
-    counted += counted_bytes(upstream, message);
+    say_with_data(upstream, message, body);
+    size_t counted = body.len + counted_bytes(upstream, message);
     json_decref(message);
     return counted;
 }

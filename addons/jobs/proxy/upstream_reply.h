@@ -19,8 +19,7 @@ struct transfer;
 struct upstream {
     struct session *session;
     struct http_target target;
-    char *peer_id;    /* our peer's id */
-    bool takes_bytes; /* the node accepts binary messages */
+    char *peer_id; /* our peer's id */
     bool is_inference_only;
     struct links links;
     LIST_HEAD(, transfer) transfers;

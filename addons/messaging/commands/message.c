@@ -36,8 +36,8 @@ static void show_json(const char *json)
     output_text(line, len);
 }
 
-/* Prints when the message was sent, with the date if that was not today. If an older node does not
- * report the time, prints the current time instead. */
+/* Prints when the message was sent, with the date if that was not today. If the message has no
+ * time, prints the current time instead. */
 static void show_time(const char *sent)
 {
     struct tm parts = {0}, now_parts;

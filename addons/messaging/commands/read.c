@@ -31,7 +31,6 @@ struct reading {
     struct client client;
     char *path; /* /v1/peers/ID/messages */
     bool is_peek, is_recent;
-    bool is_old_node; /* release 1.3.0, which consumes what it returns */
     struct handled handled;
     struct handled shown;        /* what --peek has printed */
     size_t count;                /* messages printed */
@@ -119,41 +118,15 @@ static void show_response(struct reading *reading, const char *text, const json_
 
 /* --- Requests --- */
 
-static enum exit_status refuse(const struct reading *reading, const json_t *answer)
-{
-    auto_free char *why = output_cell(json_object_get(answer, "error"));
-    output_say("%s returned HTTP 400: %s", reading->client.nodes.urls[reading->client.nodes.last],
-               why);
-    return EXIT_REFUSED;
-}
-
 static enum exit_status fetch(struct reading *reading, long wait_s, char **text, json_t **answer)
 {
     struct client *client = &reading->client;
-    auto_free char *path = NULL;
-    int len = reading->is_recent     ? asprintf(&path, "%s?recent=true", reading->path)
-              : reading->is_old_node ? asprintf(&path, "%s?wait=%ld", reading->path, wait_s)
-                                     : asprintf(&path, "%s?peek=true&limit=%d&wait=%ld",
-                                                reading->path, PAGE_MAX, wait_s);
-    if (len < 0)
-        abort();
+    auto_free char *path = reading->is_recent ? memory_format("%s?recent=true", reading->path)
+                                              : memory_format("%s?peek=true&limit=%d&wait=%ld",
+                                                              reading->path, PAGE_MAX, wait_s);
+
     client->timeout_ms = reading->request->client.timeout_ms + wait_s * 1000;
-    enum exit_status status = client_call_next(client, "GET", path, NULL, text, answer);
-    if (status != EXIT_REFUSED || *answer == NULL)
-        return status;
-    if (reading->is_old_node ||
-        strstr(json_text_in(*answer, "error"), "unknown query parameter") == NULL)
-        return refuse(reading, *answer);
-    if (reading->is_peek || reading->is_recent) {
-        output_say(
-            "--%s requires a node of version 1.4.0 or later; upgrade %s, or use another node",
-            reading->is_peek ? "peek" : "recent", client->nodes.urls[client->nodes.last]);
-        return EXIT_REFUSED;
-    }
-    free(*text);
-    json_decref(*answer);
-    reading->is_old_node = true;
-    return fetch(reading, wait_s, text, answer);
+    return client_call_next(client, "GET", path, NULL, text, answer);
 }
 
 static enum exit_status acknowledge(struct reading *reading, json_t *ids)
@@ -163,9 +136,7 @@ static enum exit_status acknowledge(struct reading *reading, json_t *ids)
     auto_free char *body = memory_own(json_dumps(members, JSON_COMPACT));
     auto_free char *path = memory_format("%s/ack", reading->path);
     reading->client.timeout_ms = reading->request->client.timeout_ms;
-    enum exit_status status =
-        client_call_next(&reading->client, "POST", path, body, &text, &answer);
-    return status == EXIT_REFUSED && answer != NULL ? refuse(reading, answer) : status;
+    return client_call_next(&reading->client, "POST", path, body, &text, &answer);
 }
 
 /* Requests the oldest messages, prints them, and acknowledges them. Even --peek acknowledges
@@ -186,7 +157,7 @@ static enum exit_status read_page(struct reading *reading, long wait_s, struct p
         close(lock);
     page->has_more = json_is_true(json_object_get(answer, "more"));
     page->acknowledged = json_array_size(ids);
-    if (page->acknowledged > 0 && !reading->is_old_node)
+    if (page->acknowledged > 0)
         status = acknowledge(reading, ids);
     /* Do not ask for ever if the node keeps returning what we have acknowledged. */
     const char *first = json_string_value(json_array_get(ids, 0));

@@ -106,8 +106,7 @@ static void say_queued(const struct sending *sending, const char *what)
                sending->session.url, id);
 }
 
-/* Handles a receipt: the message was delivered, or is stored until the receiver reconnects. Nodes
- * of release 1.2.0 cannot store messages, and their receipts have no message id. */
+/* Handles a receipt: the message was delivered, or is stored until the receiver reconnects. */
 static void take_sent(struct sending *sending, const json_t *receipt)
 {
     bool is_away = strcmp(json_text_in(receipt, "state"), "waiting") == 0;
@@ -261,9 +260,9 @@ static void go_on(struct sending *sending)
 /* --- Choosing the sender --- */
 
 /* Returns the registration of a temporary peer, which lasts as long as this command. A message's id
- * depends on its sender, so a peer without a name gets its name from the key. So does its lease
+ * depends on its sender, so the peer gets its name from the key. So does its lease
  * token, so that a second attempt can take over the name from one that has failed. */
-static char *registration_of(struct sending *sending, const char *name)
+static char *registration_of(struct sending *sending)
 {
     char own[SESSION_NAME_SIZE], digits[HEX_SIZE(HASH_BYTES)];
     struct hash_state state;
@@ -274,10 +273,9 @@ static char *registration_of(struct sending *sending, const char *name)
     hash_end(&state, &hash);
     hex_encode(hash.bytes, HASH_BYTES, digits, sizeof digits);
     snprintf(own, sizeof own, "cli-%.8s", digits);
-    if (name == NULL)
-        sending->session.token = memory_own(strdup(digits + HASH_BYTES));
-    json_auto_t *body = json_pack("{s:s, s:i, s:i}", "peer_id", name != NULL ? name : own, "port",
-                                  0, "ttl_seconds", SENDER_TTL_S);
+    sending->session.token = memory_own(strdup(digits + HASH_BYTES));
+    json_auto_t *body =
+        json_pack("{s:s, s:i, s:i}", "peer_id", own, "port", 0, "ttl_seconds", SENDER_TTL_S);
     return memory_own(json_dumps(body, JSON_COMPACT));
 }
 
@@ -310,46 +308,6 @@ static bool token_cannot_register(void)
     return true;
 }
 
-/* Asks for the state of a message that does not exist, which needs only the right to send. */
-static bool knows_messages(const struct session *session)
-{
-    struct client_said said;
-    client_ask(&session->request->client, session->url, "GET", "/v1/messages/none", NULL, &said);
-    bool knows = said.http == 404 && strstr(said.text, "unknown message") != NULL;
-    free(said.text);
-    return knows;
-}
-
-/* Returns true if the node accepts messages from senders that have not registered a peer. All nodes
- * with the route /v1/messages/ do. */
-static bool takes_names(const struct session *session)
-{
-    json_auto_t *about = client_look(&session->request->client, session->url, "/v1");
-    size_t index;
-    json_t *route;
-    json_array_foreach(json_object_get(about, "routes"), index, route) {
-        if (json_is_string(route) && strstr(json_string_value(route), "/v1/messages/") != NULL)
-            return true;
-    }
-    return about == NULL && knows_messages(session); /* the token may lack the right to read */
-}
-
-/* Sets the sender to the user's name. Avoids registering a peer with that name, since it would
- * receive the user's messages. But older nodes require a registered sender. For them, registers a
- * peer, with a random name unless --from is given, and returns false until that is done. */
-static bool choose_sender(struct sending *sending)
-{
-    struct session *session = &sending->session;
-    if (takes_names(session)) {
-        free(sending->members);
-        sending->members = own_name_members(session->request, sending->name);
-        return true;
-    }
-    bool is_given = request_option(session->request, "from") != NULL;
-    session_register(session, registration_of(sending, is_given ? sending->name : NULL));
-    return false;
-}
-
 /* --- Session callbacks --- */
 
 static void sending_on_ready(struct session *session, const char *text, const json_t *registered)
@@ -359,8 +317,7 @@ static void sending_on_ready(struct session *session, const char *text, const js
     (void)registered;
     for (size_t i = 0; i < sending->waiting_count; i++)
         session_send(session, sending->waiting[i].text);
-    if (session->registration != NULL || choose_sender(sending))
-        go_on(sending);
+    go_on(sending);
 }
 
 static void sending_on_hear(struct session *session, const char *text, const json_t *said)
@@ -438,9 +395,7 @@ static void sending_conclude(const struct sending *sending)
         say_queued(sending, queued);
     auto_free char *quoted = memory_shell_word(sending->key);
     if (sending->status == EXIT_LOST)
-        output_say("to retry without creating duplicates, add --key %s (requires nodes of version "
-                   "1.4.0 or later)",
-                   quoted);
+        output_say("to retry without creating duplicates, add --key %s", quoted);
     if (has_lines && sending->count > 1 && isatty(STDERR_FILENO) && !isatty(STDIN_FILENO))
         output_say("each line was sent as a separate message; use --file - to send them as one");
 }
@@ -462,11 +417,12 @@ static enum exit_status send_run(const struct request *request)
         request_refuse(request, "PEER: the ID must be at most %d bytes long", PEER_ID_MAX_BYTES);
     else if (request_is_text(request, "PEER", sending->to) && take_key(request, sending) &&
              take_message(request, sending) && own_name_find(request, &sending->name)) {
-        sending->members = memory_own(strdup(""));
         if (sending->name == NULL && token_cannot_register())
             sending->name = memory_own(strdup("anonymous"));
         if (sending->name == NULL)
-            sending->session.registration = registration_of(sending, NULL);
+            sending->session.registration = registration_of(sending);
+        /* A peer with the user's name would receive the user's messages, so none is registered. */
+        sending->members = own_name_members(request, sending->name);
         status = session_run(&sending->session);
         if (status == EXIT_DONE && sending->value != NULL && sending->count == 0)
             status = EXIT_NOT_READY; /* the user pressed Ctrl-C before the message was sent */

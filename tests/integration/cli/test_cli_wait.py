@@ -57,13 +57,6 @@ def test_invalid_wait_is_a_usage_error(server, words):
     assert unused.connections == 0
 
 
-def test_write_is_repeated_without_wait_for_an_older_node(server):
-    refusal = answer('{"error":"wait: unknown query parameter"}', "400 Bad Request")
-    old = scripted_node(lambda request: "?" in request and refusal)
-    assert "1.5.0" in command(server(old).url, "deregister", "p", "--wait", "all").stderr
-    assert old.requests == ["DELETE /v1/peers/p?wait=all", "DELETE /v1/peers/p"]
-
-
 def test_other_invalid_request_is_not_repeated(server):
     strict = scripted_node(lambda request: answer('{"error":"port: invalid"}', "400 Bad Request"))
     assert "port:" in aurora("--node", server(strict).url, "register", "p", "--wait=all", status=3)
@@ -83,3 +76,10 @@ def test_node_that_cannot_know_is_not_reported_as_unknown_peer(degraded, node, v
     aurora("--node", degraded.url(""), verb, "elsewhere", status=NOT_READY)
     node.register("elsewhere")
     aurora("--node", f"{degraded.url('')},{node.url('')}", verb, "elsewhere")
+
+
+def test_node_that_does_not_know_the_parameter_is_too_old(server):
+    refusal = answer('{"error":"wait: unknown query parameter"}', "400 Bad Request")
+    old = scripted_node(lambda request: "?" in request and refusal)
+    assert "too old" in aurora("--node", server(old).url, "deregister", "p", "--wait=all", status=3)
+    assert old.requests == ["DELETE /v1/peers/p?wait=all"]

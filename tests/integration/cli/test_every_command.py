@@ -8,7 +8,6 @@ import re
 
 import pytest
 
-import releases
 from harness import aurora, wait_until
 from hosts import STRANGER, connected_hosts
 
@@ -127,16 +126,6 @@ def test_another_server_has_the_port(host, body):
 def test_the_node_is_too_old(host):
     serve(host, 404, '{"error": "no such path; GET /v1 lists the available routes"}')
     check_all(host, "too old")
-
-
-def test_the_node_is_of_the_first_release(host):
-    host.do("mount", "--bind", releases.program(releases.RELEASES[0]), "/usr/bin/aurora-node")
-    # That release does not notify systemd, so it cannot run under the current unit.
-    host.sh("cd /etc/aurora; aurora-node --config node.conf --data /var/lib/aurora --key-file keys "
-            ">/dev/null 2>&1 &")  # fmt: skip
-    wait_until(lambda: host.sh("curl -s 127.0.0.1:4780/health || true"), 60, "it listens")
-    exceptions = {"reset": "same release", "accept": "same release"}
-    check_all(host, "aurora.*: ", exceptions=exceptions, may_succeed=True)
 
 
 def test_the_user_has_no_permission(host):

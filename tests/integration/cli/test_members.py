@@ -17,11 +17,11 @@ import pytest
 import requests
 
 import harness
-from releases import RELEASES, TODAY, program
+from releases import PREVIOUS, TODAY, program
 from test_cli import shown
 from test_saved_data import set_clock  # noqa: F401 (a fixture)
 
-pytestmark = pytest.mark.extended("builds older releases")
+pytestmark = pytest.mark.extended("builds the previous release")
 
 
 def members(node: Any, *words: str) -> Tuple[int, str]:
@@ -164,30 +164,6 @@ def test_a_report_needs_the_token_that_its_node_needs(cluster: Any) -> None:
     assert report("nobody").status_code == 404
 
 
-@pytest.mark.release_check("builds an intermediate release")
-def test_old_nodes_are_queried_by_http_or_reported_with_their_release(cluster: Any) -> None:
-    old = program(RELEASES[3])
-    keys = harness.secret_file(cluster.folder / "keys", harness.aurora("key", "new"))
-    cluster.options += ["--key-file", keys]
-    first = cluster.add("n0").wait_converged()
-    invited(cluster, "n1")
-    invited(cluster, "n2")
-    cluster.program = old
-    cluster.add("open")
-    invited(cluster, "closed")
-    cluster.wait_all_alive()
-
-    def rows() -> List[Tuple[str, ...]]:
-        told = json.loads(members(first, "--all", "--json")[1])["differences"]
-        return sorted((row["node"], row["what"], row["here"]) for row in told)
-
-    (closed, *releases), _ = harness.wait_until(lambda: len(now := rows()) == 3 and now, 10, "calm")
-    assert releases == [("closed", "release", "1.3.0"), ("open", "release", "1.3.0")]
-    assert "before 1.4.0" in closed[2] and "a different node (n0) answers" in closed[2]
-    advice = harness.aurora("key", "status", "--data", first.data)
-    assert "Next: upgrade closed," in advice and "forget" not in advice
-
-
 # --- Peers ---
 
 
@@ -215,7 +191,7 @@ def busy(nodes: List[Any], pause_s: float) -> Iterator[None]:
             writer.result()
 
 
-@pytest.mark.parametrize("release", [TODAY, RELEASES[4]], ids=lambda release: release.version)
+@pytest.mark.parametrize("release", [TODAY, PREVIOUS], ids=lambda release: release.version)
 @pytest.mark.parametrize("is_busy", [False, True], ids=["idle", "busy"])
 def test_a_node_with_other_peers_is_named(cluster: Any, release: Any, is_busy: bool) -> None:
     """One node has a shorter grace period, so it alone hides the peer of a stopped node."""

@@ -9,7 +9,6 @@ from typing import Any
 import pytest
 
 from harness import Cluster, Node, aurora, free_port, secret_file, wait_until
-from releases import RELEASES, program
 from running import Running
 from test_run import TIMEOUT_S, listed, pid_in, run_alone, wait_listed
 
@@ -17,7 +16,6 @@ pytestmark = pytest.mark.extended("has more cases than `make test` has time for"
 
 WEB = ["run", "--archetype=web", "--port=9", "--drain-delay=0s"]
 REFUSED = "aurora_starts_refused_total"
-RELEASE_1_6 = next(release for release in RELEASES if release.version == "1.6.0")
 
 
 def server(on_stop: str) -> list[str]:
@@ -121,9 +119,8 @@ def test_refused_start_is_logged_and_counted(cluster: Cluster, tmp_path: pathlib
         assert [service["name"] for service in services(node)] == ["accepted"]
 
 
-@pytest.mark.release_check("needs release 1.6.0")
-def test_refused_start_recovers_at_an_older_node(cluster: Cluster, tmp_path: pathlib.Path) -> None:
-    cluster.program = program(RELEASE_1_6)
+def test_refused_start_recovers_with_a_valid_token(cluster: Cluster,
+                                                   tmp_path: pathlib.Path) -> None:  # fmt: skip
     keys = secret_file(tmp_path / "keys", aurora("key", "new"))
     node = cluster.add("n", ["--key-file", keys, "--access", "write"]).wait_converged()
     token = secret_file(tmp_path / "token", "wrong")
@@ -132,7 +129,6 @@ def test_refused_start_recovers_at_an_older_node(cluster: Cluster, tmp_path: pat
         valid = aurora("--data", str(node.data), "token", "new", "--can=register").split()[-1]
         secret_file(tmp_path / "token", valid)
         wait_listed(node)
-    assert "400" not in str(running.err).replace(node.http, "")
 
 
 def test_only_register_makes_a_peer_permanent(node: Node) -> None:

@@ -43,13 +43,6 @@ Test(local, a_certificate_is_for_the_name_that_clients_use)
     cr_expect_str_eq(url_of("10.0.0.1:1", "http://a.example", more), "https://10.0.0.1:1");
 }
 
-Test(local, nodes_that_do_not_tell_their_certificate_speak_https_at_the_port_of_their_url)
-{
-    cr_expect_str_eq(url_of("10.0.0.1:443", "https://a.example", ""), "https://a.example");
-    cr_expect_str_eq(url_of("10.0.0.1:1", "https://10.0.0.1:1", ""), "https://10.0.0.1:1");
-    cr_expect_str_eq(url_of("10.0.0.1:4780", "https://a.example", ""), "http://10.0.0.1:4780");
-}
-
 Test(local, all_names_of_a_node_are_known)
 {
     url_of("127.0.0.1:4780", "https://proxy.example/aurora", ", \"certificate\": null");
@@ -57,7 +50,7 @@ Test(local, all_names_of_a_node_are_known)
     cr_expect(local_is("http://localhost:4780"));
     cr_expect(local_is("https://proxy.example/aurora"));
     cr_expect_not(local_is("http://localhost:47801"));
-    url_of("10.0.0.1:443", "https://a.example", "");
+    url_of("10.0.0.1:443", "https://a.example", ", \"certificate\": \"/none\"");
     cr_expect(local_is("https://a.example"));
     cr_expect(local_is("https://10.0.0.1:443"));
     cr_expect_not(local_is("https://b.example"));
