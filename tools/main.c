@@ -15,7 +15,6 @@
 #include "tools/client/local.h"
 #include "tools/client/memory.h"
 #include "tools/client/mistyped.h"
-#include "tools/client/port_probe.h"
 #include "tools/client/secrets.h"
 #include "tools/client/write.h"
 #include "version.h"
@@ -386,8 +385,6 @@ static enum exit_status request_run(struct request *request)
     nodes_choose(&request->client.nodes, &request->data);
     admin_ask_node(request->data, request->client.timeout_ms);
     curl_global_init(CURL_GLOBAL_DEFAULT);
-    if (command != &command_run) /* which starts its command first */
-        port_probe_apply(&request->client.nodes);
     enum exit_status status =
         has_node_option && acts_locally(request) && !names_local_node(request)
             ? request_refuse(request,

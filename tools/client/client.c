@@ -110,12 +110,20 @@ CURL *client_handle(const char *url, const char *path)
 
 const char *client_fault(const char *url, CURLcode code, const char *fault)
 {
+    static _Thread_local char text[REASON_MAX_BYTES];
+
     if (code == CURLE_COULDNT_CONNECT && local_url(url) == NULL)
         return "the node is not running";
     if ((code == CURLE_COULDNT_CONNECT || code == CURLE_ABORTED_BY_CALLBACK) &&
         trust_fault() != NULL)
         return trust_fault();
-    return fault[0] != '\0' ? fault : curl_easy_strerror(code);
+    const char *cause = fault[0] != '\0' ? fault : curl_easy_strerror(code);
+    if ((code != CURLE_COULDNT_CONNECT && code != CURLE_OPERATION_TIMEDOUT) ||
+        !nodes_port_was_added(url))
+        return cause;
+    snprintf(text, sizeof text, "%s; 4780 is the default port, so for port 80, write HOST:80",
+             cause);
+    return text;
 }
 
 /* Returns a hint on how to fix the error, or "" if none is needed. */

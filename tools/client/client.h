@@ -82,7 +82,8 @@ void client_collect(CURL *, FILE *);
 /* Returns the text to show for a node's error message, which may be NULL. A node that rejects a
  * route or parameter as unknown is too old. The text lasts until this thread's next call. */
 const char *client_reason(const char *url, const char *error);
-/* Describes why the node did not answer. `fault` is the text in CURLOPT_ERRORBUFFER, or "". */
+/* Describes why the node did not answer. `fault` is the text in CURLOPT_ERRORBUFFER, or "". The
+ * result lasts until this thread's next call. */
 const char *client_fault(const char *url, CURLcode, const char *fault);
 /* Returns the monotonic time in milliseconds. */
 static inline long client_now_ms(void)

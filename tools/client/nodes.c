@@ -22,6 +22,10 @@
 #define DEFAULT_ADDRESS DEFAULT_HOST DEFAULT_PORT
 #define GOSSIP_PORT     ":4747"
 
+/* The URLs of hosts that the user gave without a port. */
+static char *portless[NODES_MAX];
+static size_t portless_count;
+
 static void add_one(struct nodes *nodes, const char *text, size_t len)
 {
     bool has_scheme = memmem(text, len, "://", 3) != NULL;
@@ -58,8 +62,8 @@ static void add_typed(struct nodes *nodes, const char *text, size_t len)
         whole = memory_format("[%s]" DEFAULT_PORT, typed);
     else if (len > 0 && strchr(typed, '/') == NULL && !has_port(typed))
         whole = memory_format("%s" DEFAULT_PORT, typed);
-    if (nodes->count < NODES_MAX)
-        nodes->lacks_port[nodes->count] = whole != NULL && !is_port;
+    if (whole != NULL && !is_port && portless_count < NODES_MAX)
+        portless[portless_count++] = memory_format("http://%s", whole);
     add_one(nodes, whole != NULL ? whole : typed, whole != NULL ? strlen(whole) : len);
 }
 
@@ -85,6 +89,14 @@ void nodes_add(struct nodes *nodes, const char *text)
 void nodes_add_typed(struct nodes *nodes, const char *text)
 {
     add_each(nodes, text, add_typed);
+}
+
+bool nodes_port_was_added(const char *url)
+{
+    for (size_t i = 0; i < portless_count; i++)
+        if (strcmp(portless[i], url) == 0)
+            return true;
+    return false;
 }
 
 static bool find_one(struct nodes *nodes, const char *folder)

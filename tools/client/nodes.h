@@ -11,7 +11,6 @@ struct nodes {
     /* Nodes to connect to: URLs without a trailing slash, or data directories of local nodes that
      * are not running yet (local.h). */
     char *urls[NODES_MAX];
-    bool lacks_port[NODES_MAX]; /* the user gave only the host, so the port is a guess */
     size_t count;
     /* Index of the first URL from the last --node option. For single requests, each --node replaces
      * the earlier ones. Long-running commands may use all nodes. */
@@ -24,6 +23,8 @@ struct nodes {
 void nodes_add(struct nodes *, const char *text);
 /* Like nodes_add, for --node and AURORA_NODE: also accepts "HOST", ":PORT" and "PORT". */
 void nodes_add_typed(struct nodes *, const char *text);
+/* Returns true if nodes_add_typed has made this URL from a host without a port. */
+bool nodes_port_was_added(const char *url);
 /* Adds the running node whose data directory is `folder`, or else all running nodes whose data
  * directories are in `folder`. Returns false and sets errno if there are none. */
 bool nodes_find(struct nodes *, const char *folder);

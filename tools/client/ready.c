@@ -28,7 +28,7 @@ static long ready_ask(const struct request *request, const char *url, char why[R
     bool has_more = said.fault[0] != '\0' && said.code != CURLE_COULDNT_CONNECT;
     if (said.code != CURLE_OK)
         snprintf(why, REASON_BYTES, "cannot reach the node: %s",
-                 has_more ? said.fault : curl_easy_strerror(said.code));
+                 client_fault(url, said.code, has_more ? said.fault : ""));
     else if (error != NULL)
         snprintf(why, REASON_BYTES, "%s", client_reason(url, error));
     else

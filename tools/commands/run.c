@@ -9,7 +9,6 @@
 
 #include "base/digits.h"
 #include "tools/client/memory.h"
-#include "tools/client/port_probe.h"
 #include "tools/client/stop.h"
 #include "tools/client/write.h"
 #include "tools/commands/run_heartbeat.h"
@@ -229,7 +228,6 @@ static enum exit_status run_run(const struct request *request)
     if (request_option(request, "notify") != NULL && !run_notify_open())
         return EXIT_REFUSED;
     if (!process_start(&process, request->command_line)) {
-        port_probe_apply(&peer.request.client.nodes);
         run_ready_on_exit(&peer, exit_describe(&process, false));
         process_exit(&process);
     }

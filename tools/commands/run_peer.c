@@ -8,7 +8,6 @@
 
 #include "tools/client/json_text.h"
 #include "tools/client/local.h"
-#include "tools/client/port_probe.h"
 #include "tools/client/secrets.h"
 #include "tools/client/stop.h"
 #include "tools/client/write.h"
@@ -406,6 +405,5 @@ void run_peer_keep(struct run_peer *peer)
     /* A token from the node would be lost with its response, and then block the ID. */
     if (peer->session.token == NULL)
         peer->session.token = memory_own(strdup(peer->random_token));
-    port_probe_apply(&peer->request.client.nodes);
     session_run(&peer->session);
 }
