@@ -231,7 +231,6 @@ static enum exit_status run_run(const struct request *request)
         run_ready_on_exit(&peer, exit_describe(&process, false));
         process_exit(&process);
     }
-    peer.command = process.pid;
     if (!stop_catch() || !run_notify_relay(process.monitor) ||
         pthread_create(&thread, NULL, run_heartbeat_thread, &peer) != 0 ||
         pthread_create(&thread, NULL, peer_thread, NULL) != 0) {

@@ -54,32 +54,17 @@ bool run_ready_init(struct run_peer *peer)
  * A server that will fail to bind looks like a command that only accompanies the port's owner,
  * until it exits. So only waiting tells them apart. */
 
-/* Release 1.5.0 required a command, so `sleep infinity` and `tail -f` stand in for one. */
-static bool is_placeholder(pid_t command)
-{
-    auto_free char *path = memory_format("/proc/%d/comm", command);
-    char name[16];
-    FILE *file = fopen(path, "re");
-
-    if (file == NULL)
-        return false;
-    bool has_name = fgets(name, sizeof name, file) != NULL;
-    fclose(file);
-    return has_name && (strcmp(name, "sleep\n") == 0 || strcmp(name, "tail\n") == 0);
-}
-
 bool run_ready_port_is_taken(struct run_peer *peer)
 {
     long waited_ms = client_now_ms() - peer->started_ms;
 
     if (peer->listeners == 0 || waited_ms >= peer->port_wait_s * 1000 ||
-        is_placeholder(peer->command) ||
         listener_fingerprint((unsigned)peer->server_port) != peer->listeners)
         return false;
     if (waited_ms >= 1000 && !peer->has_warned_of_port) {
         output_say(
             "port %ld belongs to another program, so %s waits up to %ld s for the command to "
-            "open it; if that program is the server, set --port-wait 0",
+            "open it; if that program is the server, omit the command or set --port-wait 0",
             peer->server_port, peer->id, peer->port_wait_s);
         peer->has_warned_of_port = true;
     }

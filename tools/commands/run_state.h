@@ -23,7 +23,6 @@ struct run_peer {
     atomic_bool has_exited; /* the command has exited, so only the removal is left to do */
 
     /* --- Until the server is ready (run_ready.h) --- */
-    pid_t command; /* 0 if there is none */
     long started_ms;
     json_t *advertised; /* the node's gossip addresses, or NULL until they are needed */
     long port;          /* of the readiness check */
