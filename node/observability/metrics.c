@@ -456,7 +456,7 @@ static void histogram_put(struct buffer *out, const char *name, const char *loop
 
 /* Writes histograms of the durations of event loop iterations and HTTP requests. A long iteration
  * delays everything else on the same thread. */
-static void put_turns(struct buffer *out, bool has_deprecated)
+static void put_turns(struct buffer *out)
 {
     static const char *const loops[] = {[TURNS_GOSSIP] = "gossip", [TURNS_HTTP] = "http"};
     uint64_t most_us[TURNS_LOOPS];
@@ -466,12 +466,6 @@ static void put_turns(struct buffer *out, bool has_deprecated)
         histogram_put(out, "loop_turn_seconds", loops[i], &turns_by_loop[i]);
         most_us[i] = stat_read(&turns_by_loop[i].most_us);
     }
-    if (has_deprecated)
-        head_put(out, "loop_turn_most_microseconds", "gauge",
-                 "Deprecated: use aurora_loop_turn_most_seconds");
-    for (size_t i = 0; has_deprecated && i < TURNS_LOOPS; i++)
-        metrics_put(out, "aurora_loop_turn_most_microseconds{loop=\"%s\"} %" PRIu64 "\n", loops[i],
-                    most_us[i]);
     head_put(out, "loop_turn_most_seconds", "gauge",
              "Longest event loop iteration since the node started, by loop");
     for (size_t i = 0; i < TURNS_LOOPS; i++)
@@ -480,21 +474,6 @@ static void put_turns(struct buffer *out, bool has_deprecated)
     head_put(out, "http_request_seconds", "histogram",
              "Time from the end of a request to its response, sampled for 1 request in 16");
     histogram_put(out, "http_request_seconds", NULL, &request_times);
-}
-
-/* Returns false for "?deprecated=no", which omits metrics kept only for the dashboards of earlier
- * releases. */
-static bool wants_deprecated(struct span query, char *room)
-{
-    struct http_query reader;
-    struct http_parameter parameter;
-
-    http_query_begin(&reader, query, room);
-    while (http_query_next(&reader, &parameter) == QUERY_PARAMETER) {
-        if (span_equal(parameter.name, span_of_text("deprecated")))
-            return !span_equal(parameter.value, span_of_text("no"));
-    }
-    return true;
 }
 
 void api_metrics(struct api *api, const struct api_call *call)
@@ -513,6 +492,6 @@ void api_metrics(struct api *api, const struct api_call *call)
     put_daemon(&api->scratch);
     put_http(&api->scratch, api);
     put_calls(&api->scratch);
-    put_turns(&api->scratch, wants_deprecated(call->request->query, api->query.text));
+    put_turns(&api->scratch);
     api_answer_scratch(api, call->exchange, answer);
 }

@@ -26,7 +26,7 @@ static const struct question {
     {"/v1/status", "status", false},
     {"/v1/members", "members", false},
     {"/v1/keys", "keys", true},
-    {"/metrics?deprecated=no", "ahead_s", true},
+    {"/metrics", "ahead_s", true},
 };
 #define QUESTIONS (sizeof questions / sizeof *questions)
 

@@ -232,7 +232,6 @@ Test(api_v1, metrics_name_every_drop_and_every_counter)
         "aurora_info{version=\"",
         "aurora_loop_turn_seconds_bucket{loop=\"gossip\",le=\"0.005\"} ",
         "aurora_loop_turn_seconds_bucket{loop=\"http\",le=\"+Inf\"} ",
-        "aurora_loop_turn_most_microseconds{loop=\"http\"} ",
         "aurora_loop_turn_most_seconds{loop=\"http\"} 0.0",
     };
     char *answer = answer_to("GET", "/metrics", NULL);
