@@ -90,6 +90,8 @@ static bool pem_file_take(struct pem_file *file, int wait_ms, char error[ERROR_M
     file->len = (size_t)got;
     if (got == TLS_FILE_MAX_BYTES)
         return pem_refuse(file, "the file is too large to be a certificate or key", error);
+    if (input_is_utf16(span_of(file->text, file->len)))
+        return pem_refuse(file, "the file is in UTF-16; save it as UTF-8", error);
     file->len = tls_pem_clean(file->text, file->len);
     if (file->len == 0)
         return pem_refuse(file, "the file is empty", error);
@@ -111,26 +113,12 @@ static void pem_file_free(struct pem_file *file)
     mem_free(file->text);
 }
 
-/* Removes NULs and all bytes that are not ASCII, which turns UTF-16 into ASCII. PEM uses no other
- * characters. */
-static size_t text_narrow(char *text, size_t len)
-{
-    size_t kept = 0;
-
-    for (size_t i = 0; i < len; i++)
-        if (text[i] > 0)
-            text[kept++] = text[i];
-    return kept;
-}
-
 size_t tls_pem_clean(char *text, size_t len)
 {
     struct input_lines lines = {.rest = span_of(text, len)};
     struct span line;
     size_t kept = 0;
 
-    if (input_is_utf16(lines.rest))
-        lines.rest.len = text_narrow(text, len);
     while (input_lines_next(&lines, &line)) {
         memmove(text + kept, line.data, line.len);
         kept += line.len;

@@ -117,6 +117,13 @@ const char *client_fault(const char *url, CURLcode code, const char *fault)
     if ((code == CURLE_COULDNT_CONNECT || code == CURLE_ABORTED_BY_CALLBACK) &&
         trust_fault() != NULL)
         return trust_fault();
+    if (code == CURLE_SSL_CACERT_BADFILE && getenv(CLIENT_CA_FILE) != NULL) {
+        snprintf(text, sizeof text,
+                 "cannot load the CA file %s; check that it is readable, in PEM format, and saved "
+                 "as UTF-8 rather than UTF-16",
+                 getenv(CLIENT_CA_FILE));
+        return text;
+    }
     const char *cause = fault[0] != '\0' ? fault : curl_easy_strerror(code);
     if ((code != CURLE_COULDNT_CONNECT && code != CURLE_OPERATION_TIMEDOUT) ||
         !nodes_port_was_added(url))

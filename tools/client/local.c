@@ -96,21 +96,12 @@ static char *encrypted_url(const json_t *ports, const char *address)
 
 /* --- Reading the certificate --- */
 
-/* Reads a PEM file into memory. Drops all bytes that are not ASCII text, which removes a byte order
- * mark and converts UTF-16. */
-static BIO *pem_text(const char *path)
+static BIO *pem_open(const char *path)
 {
     struct stat about;
     /* The path may name a pipe, and reading from that would block. */
-    bool is_file = path != NULL && stat(path, &about) == 0 && S_ISREG(about.st_mode);
-    FILE *file = is_file ? fopen(path, "r") : NULL;
-    BIO *text = file == NULL ? NULL : BIO_new(BIO_s_mem());
-    for (int byte; text != NULL && (byte = getc(file)) != EOF;)
-        if (byte > 0 && byte < 0x80)
-            BIO_write(text, &(char){(char)byte}, 1);
-    if (file != NULL)
-        fclose(file);
-    return text;
+    bool is_file = stat(path, &about) == 0 && S_ISREG(about.st_mode);
+    return is_file ? BIO_new_file(path, "re") : NULL;
 }
 
 static void put_key(FILE *out, const X509 *certificate)
@@ -133,7 +124,7 @@ static char *keys_in(const char *path)
 {
     char no_password[] = "", *keys = NULL;
     size_t len;
-    BIO *text = pem_text(path);
+    BIO *text = pem_open(path);
     X509 *certificate;
     if (text == NULL)
         return NULL;

@@ -202,7 +202,10 @@ static bool target_take_ca(struct http_target *target, const struct request *req
         is_found = strstr(line, "CERTIFICATE-----") != NULL;
     fclose(file);
     if (!is_found)
-        request_refuse(request, "--server-ca-file: %s contains no certificate in PEM format", path);
+        request_refuse(request,
+                       "--server-ca-file: %s contains no certificate in PEM format; if it is in "
+                       "UTF-16, save it as UTF-8",
+                       path);
     else if (!target->is_https)
         request_refuse(request, "--server-ca-file needs an https:// URL in --http");
     return is_found && target->is_https;
