@@ -68,7 +68,8 @@ int main(int argc, char **argv)
         return EXIT_SUCCESS;
     }
     if (outcome == CONFIG_RUN || outcome == CONFIG_CHECK) {
-        data_choice_make(&config, outcome == CONFIG_RUN);
+        if (!data_choice_check(&config, error))
+            return fail_with(error, DAEMON_WRONG);
         listeners_warn_of_shared_port(&config);
     }
     /* Not DAEMON_WRONG: the network may not be up yet, so the service manager should try again. */

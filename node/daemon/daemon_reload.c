@@ -29,9 +29,6 @@ static bool reload(struct daemon *daemon, char error[ERROR_MAX_BYTES])
     if (config_parse(&config, daemon->argc, daemon->argv, error) != CONFIG_RUN)
         return notify_failed("reload.failed", RELOAD_FAILED_TEXT, error);
     memcpy(config.data, daemon->config->data, sizeof config.data); /* chosen only at startup */
-    if (strcmp(sources_setting(&config, "data")->source, "AURORA_DATA") == 0 &&
-        strcmp(sources_setting(daemon->config, "data")->source, "AURORA_DATA") != 0)
-        sources_undo(&config, "data");
     if (!secrets_load(&daemon->secrets, daemon->config->cluster, &config, error))
         return notify_failed("reload.failed", RELOAD_FAILED_TEXT, error);
     driver_set_keyring(daemon->driver, &daemon->secrets.keyring);

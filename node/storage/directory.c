@@ -32,7 +32,8 @@ static bool say_in_use(const struct directory *directory, const char *path, char
 
     holder[len > 0 ? strcspn(holder, "\n") : 0] = '\0';
     snprintf(error, ERROR_MAX_BYTES,
-             "--data: %.300s is in use by another node%s%s; every node needs its own directory",
+             "--data: %.300s is in use by another node%s%s; every node needs its own directory, so "
+             "pass --data DIR or --data none, which also overrides AURORA_DATA",
              path, holder[0] ? ", process " : "", holder);
     return false;
 }

@@ -309,11 +309,6 @@ static bool config_parse_file(struct node_config *config, char error[ERROR_MAX_B
 
 /* --- The environment --- */
 
-static bool reader_has(const struct reader *reader, const char *name)
-{
-    return (reader->begun & option_bit(option_find(name))) != 0;
-}
-
 /* Like parse_command_line, reads either only the configuration file's name or all other options. An
  * empty variable counts as unset, because Compose turns an undefined ${VARIABLE} into one. */
 static bool parse_environment(struct node_config *config, bool is_for_file, char *error)
@@ -332,10 +327,6 @@ static bool parse_environment(struct node_config *config, bool is_for_file, char
         if (!reader_set(&reader, &options[i], variable, span_of_text(value)))
             return false;
     }
-    /* Several nodes can share other variables, such as a log level, but not a name or address. */
-    config->is_data_ambiguous = reader_has(&reader, "data") && !reader_has(&reader, "name") &&
-                                !reader_has(&reader, "bind") && !reader_has(&reader, "http") &&
-                                !reader_has(&reader, "advertise");
     return true;
 }
 
@@ -354,11 +345,7 @@ static bool parse_file_and_environment(struct node_config *config, char *error)
     if (config->file[0] != '\0' && !config_parse_file(config, error))
         return false;
     memcpy(config->data_in_file, config->data, sizeof config->data);
-    if (!parse_environment(config, false, error))
-        return false;
-    config->is_data_ambiguous &=
-        strcmp(sources_setting(config, "config")->source, "AURORA_CONFIG") != 0;
-    return true;
+    return parse_environment(config, false, error);
 }
 
 /* --- The command line --- */
@@ -432,7 +419,6 @@ static enum config_outcome parse_command_line(struct node_config *config, int ar
             !reader_set(&reader, option_find(name), name, span_of_text(value)))
             return CONFIG_WRONG;
     }
-    config->is_data_ambiguous &= !reader_has(&reader, "data");
     return CONFIG_RUN;
 }
 

@@ -89,19 +89,17 @@ struct node_config {
     size_t seed_count;
     enum nearby_mode nearby;
     enum relay_mode relay;
-    char data[CONFIG_PATH_MAX_BYTES]; /* data directory, or "" to store nothing */
-    /* `data` comes from AURORA_DATA, and no other variable identifies the node (data_choice.h). */
-    bool is_data_ambiguous;
-    char data_in_file[CONFIG_PATH_MAX_BYTES];
-    char key_file[CONFIG_PATH_MAX_BYTES]; /* "" for an open cluster, which anybody can join */
-    char file[CONFIG_PATH_MAX_BYTES];     /* path from --config */
-    enum access_mode access;              /* which requests need an access token */
-    bool is_check;                        /* --check was given */
-    bool is_check_local;                  /* as --check=local: the file is for this machine */
-    bool is_for_other_machine;            /* --check found that the node cannot start here */
-    bool is_test_run;                     /* started by `aurora accept`; see daemon_test_run */
-    struct rate_limits limits;            /* rate limits for each client */
-    struct network trusted[NETWORKS_MAX]; /* proxies whose forwarding headers are trusted */
+    char data[CONFIG_PATH_MAX_BYTES];         /* data directory, or "" to store nothing */
+    char data_in_file[CONFIG_PATH_MAX_BYTES]; /* `data` in the configuration file, or "" */
+    char key_file[CONFIG_PATH_MAX_BYTES];     /* "" for an open cluster, which anybody can join */
+    char file[CONFIG_PATH_MAX_BYTES];         /* path from --config */
+    enum access_mode access;                  /* which requests need an access token */
+    bool is_check;                            /* --check was given */
+    bool is_check_local;                      /* as --check=local: the file is for this machine */
+    bool is_for_other_machine;                /* --check found that the node cannot start here */
+    bool is_test_run;                         /* started by `aurora accept`; see daemon_test_run */
+    struct rate_limits limits;                /* rate limits for each client */
+    struct network trusted[NETWORKS_MAX];     /* proxies whose forwarding headers are trusted */
     size_t trusted_count;
     bool knows_proxies; /* the user has set --trust-proxy, perhaps to "none" */
     uint32_t visitor_limit;

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* data_choice.c - decides whether AURORA_DATA is meant for this node or for the `aurora` command
+/* data_choice.c - keeps AURORA_DATA from giving a node the wrong identity
  *
- * Up to release 1.3.0, only the command read the variable, so a script may export it and then start
- * further nodes. Since 1.4.0, it also sets a node's directory. */
+ * The `aurora` command reads the variable too, so a shell may export it for another node. */
 #include "node/daemon/config/data_choice.h"
 
 #include <errno.h>
@@ -10,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "node/daemon/config/sources.h"
@@ -33,39 +33,36 @@ static bool has_identity(const char *directory)
     return access(path, F_OK) == 0;
 }
 
-void data_choice_make(struct node_config *config, bool will_run)
+static bool is_from_variable(const struct node_config *config)
 {
-    const char *of_file = config->data_in_file;
-    bool has_file = of_file[0] != '\0';
+    return strcmp(sources_setting(config, "data")->source, "AURORA_DATA") == 0;
+}
 
-    if (!config->is_data_ambiguous || strcmp(config->data, of_file) == 0)
-        return;
-    /* A node that 1.4.0 has started in the variable's directory must keep its identity. */
-    bool prefers_file = has_file && (has_identity(of_file) || !has_identity(config->data));
-    if (!prefers_file && !(will_run && data_choice_is_in_use(config->data))) {
-        /* This may also be a new second node, which would take the stopped first node's place. */
-        if (has_file)
-            config_warn(config,
-                        "AURORA_DATA overrides data in the configuration file, because only "
-                        "its directory contains a node; for a new node, use --data");
-        return;
-    }
-    if (has_file && has_identity(of_file) && has_identity(config->data))
-        config_warn(config, "AURORA_DATA is ignored, although its directory also contains a node; "
-                            "if this node ran there under 1.4.0, use --data to keep its messages");
-    else
-        config_warn(config, "AURORA_DATA is ignored, because %s; to override this, use --data",
-                    has_file ? "the configuration file sets data"
-                             : "another node uses that directory");
-    memcpy(config->data, of_file, sizeof config->data);
-    sources_undo(config, "data");
+static bool is_same_directory(const char *one, const char *other)
+{
+    struct stat first, second;
+
+    return strcmp(one, other) == 0 ||
+           (stat(one, &first) == 0 && stat(other, &second) == 0 && first.st_dev == second.st_dev &&
+            first.st_ino == second.st_ino);
+}
+
+bool data_choice_check(const struct node_config *config, char error[ERROR_MAX_BYTES])
+{
+    if (!is_from_variable(config) || config->data_in_file[0] == '\0' ||
+        is_same_directory(config->data, config->data_in_file))
+        return true;
+    (void)snprintf(error, ERROR_MAX_BYTES,
+                   "AURORA_DATA is %.150s, but the configuration file sets data to %.150s; pass "
+                   "--data with the directory that has this node's identity, or remove one setting",
+                   config->data[0] != '\0' ? config->data : "none", config->data_in_file);
+    return false;
 }
 
 void data_choice_log(const struct node_config *config)
 {
     const char *source = sources_setting(config, "data")->source;
-    bool is_doubtful = config->is_data_ambiguous && strcmp(source, "AURORA_DATA") == 0 &&
-                       has_identity(config->data);
+    bool is_doubtful = is_from_variable(config) && has_identity(config->data);
 
     log_say(LOG_LEVEL_INFO, "data.directory",
             is_doubtful

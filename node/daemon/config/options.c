@@ -324,7 +324,8 @@ const struct option options[] = {
     {NULL, "data", "DIR",
      "The directory that stores the node's identity, registrations and known members across "
      "restarts. It also holds the control socket for commands such as `aurora join`. Without it, "
-     "the node gets a new identity at every start.",
+     "the node gets a new identity at every start. If AURORA_DATA and the configuration file name "
+     "different directories, the node starts only with --data.",
      PATH(data)},
 
     {"Network", "bind", "ADDR[:PORT]",
