@@ -346,7 +346,7 @@ def test_no_token_is_tried_after_the_previous_one(tmp_path: pathlib.Path) -> Non
 
 
 def test_unusable_token_file_does_not_fail_calls_that_need_no_token(cluster: Cluster) -> None:
-    """Release 1.9.0 ignored the variable, which may be meant for another program."""
+    """The variable may be meant for another program."""
     keys = secret_file(cluster.folder / "keys", aurora("key", "new"))
     node = cluster.add("n0", ["--access", "write", "--key-file", keys])
     secret_file(cluster.folder / "wrong", TOKEN)

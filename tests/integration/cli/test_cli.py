@@ -175,7 +175,7 @@ def test_text_of_peers_stays_text_on_a_terminal(node, words):
 
 def test_people_see_what_a_peer_can_do_and_what_it_is_doing(node):
     """On a terminal, `aurora peers` prints a table that fits its width. In a pipe, it prints the
-    columns of earlier releases in full, since scripts rely on them."""
+    documented columns in full, since scripts rely on them."""
     url, about = node.url(""), "Reviews changes, and knows why things are as they are. " * 3
     aurora(node, "register", "kai", "--archetype", "agent", "--about", about, "--metadata",
            '{"doing": "fixing tests", "price": 1.10}')  # fmt: skip

@@ -35,7 +35,6 @@ USUAL_EXCEPTIONS = {
     "reset": "does not belong to a cluster",
     "mcp": r'"id":2,.*"(error":.*"message":"\w|isError":true)',
 }
-STOPPED = 124  # the status of `timeout`, for commands that work and keep running
 
 # A server at the node's HTTP port that gives the same response to everything, and a control socket
 # that knows no command, as an old release does with new ones.
@@ -78,19 +77,15 @@ def serve(host, status, body):
     wait_until((host.folder / "run/ready").exists, 60, "the server listens")
 
 
-def check_all(host, explanation, user="root", exceptions=None, may_succeed=False):
+def check_all(host, explanation, user="root", exceptions=None):
     """`exceptions` maps a command to the output expected instead, whatever its status."""
     exceptions = {**USUAL_EXCEPTIONS, **(exceptions or {})}
 
     def fault_of(command):
         name = command.split()[0]
-        keeps_running = name in ("listen", "serve", "watch", "run", "containers")
-        seconds = 3 if may_succeed and keeps_running else 60
         line = f"echo '{MCP_INPUT}' |" if name == "mcp" else ""
-        said = host.sh(f"{line} timeout {seconds} aurora --timeout 1 {command} 2>&1; echo $?", user)
+        said = host.sh(f"{line} timeout 60 aurora --timeout 1 {command} 2>&1; echo $?", user)
         text, _, status = said.rstrip().rpartition("\n")
-        if may_succeed and int(status) in (0, STOPPED):
-            return None
         is_explained = re.search(exceptions.get(name, explanation), text)
         if is_explained and int(status) in range(0 if name in exceptions else 1, 8):
             return None
