@@ -7,7 +7,7 @@ groups:
   - name: aurora-absence
     rules:
       # Half of the nodes must agree. The comparison with the expected number covers services that
-      # aurora_service_peers omits. Releases before 1.8.0 do not report that number.
+      # aurora_service_peers omits.
       - alert: AuroraServiceAbsent
         expr: >
           count by (job, archetype) (
@@ -21,9 +21,9 @@ groups:
           summary: "Service {{ $labels.archetype }} is expected, but has no working instance"
           runbook_url: docs/operate/alerts.md#auroraserviceabsent
       # AuroraMemberDead covers nodes that have failed.
-      # Ephemeral nodes may go. Releases up to 1.8.0 report only aurora_members.
+      # Ephemeral nodes may go.
       - alert: AuroraMemberLeft
-        expr: max by (job) (aurora_permanent_members{state="left"} or aurora_members{state="left"}) > 0
+        expr: max by (job) (aurora_permanent_members{state="left"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:

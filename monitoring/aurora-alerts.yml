@@ -16,9 +16,9 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} cannot be scraped: it is down, unreachable, or rejecting requests"
           runbook_url: docs/operate/alerts.md#auroranodegone
-      # Ephemeral nodes may go. Releases up to 1.8.0 report only aurora_members.
+      # Ephemeral nodes may go.
       - alert: AuroraMemberDead
-        expr: max by (job) (aurora_permanent_members{state="dead"} or aurora_members{state="dead"}) > 0
+        expr: max by (job) (aurora_permanent_members{state="dead"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -131,7 +131,7 @@ groups:
           summary: "The clock of node {{ $labels.instance }} is off by {{ $value | humanizeDuration }}"
           runbook_url: docs/operate/alerts.md#auroraclocksapart
       # Most certificates are renewed when a third of their lifetime is left, whether that lifetime is
-      # 90 days or one day. Releases before 1.2.0 do not report when the validity began.
+      # 90 days or one day.
       - alert: AuroraCertificateEnds
         expr: >
           aurora_http_certificate_end_seconds - time() < 14 * 86400
