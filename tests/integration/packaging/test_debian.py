@@ -275,7 +275,6 @@ def test_systemd_keeps_the_other_of_two_installations(packages, host, removal):
 
 
 @only_long
-@pytest.mark.release_check("builds an intermediate release")
 def test_systemd_upgrades_from_the_last_release_and_purges(packages, host, tmp_path):
     install_packages(host, release_packages(tmp_path / "release"))
     before = membership(host)

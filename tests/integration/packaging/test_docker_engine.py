@@ -25,8 +25,8 @@ IN_NODE_1 = "docker compose exec -T node-1 aurora"
 DOWN = "docker compose --profile '*' down"
 TTL_S = 15  # of `aurora run`
 
-# Release 1.6.0, and commands as its manual prints them.
-PREVIOUS_RELEASE = "42b94377"
+# The Compose files of release 1.6.0, and commands as its manual prints them.
+OLD_STACK = "42b94377"
 RELEASED_DNS = "docker compose -f compose.yaml -f deploy/compose/dns.yaml up -d"
 RELEASED_WEB = f"""export AURORA_API_KEY=$({IN_NODE_1} token new --can register:web --name web)
     docker compose up -d --scale web=2 web"""
@@ -144,14 +144,13 @@ def test_compose_recipes_work_in_any_order_without_restarting_a_node(compose: Ho
 
 
 @pytest.mark.parametrize("up", ["docker compose up -d", RELEASED_DNS], ids=["plain", "dns"])
-def test_a_stack_of_the_previous_release_keeps_its_nodes_and_services(compose: Host,
-                                                                      up: str) -> None:
+def test_an_old_stack_keeps_its_nodes_and_services(compose: Host, up: str) -> None:
     """Compose would fail to recreate a changed network, because the example is attached to it."""
-    if compose.run(f"git cat-file -e {PREVIOUS_RELEASE}")[0] != 0:
+    if compose.run(f"git cat-file -e {OLD_STACK}")[0] != 0:
         pytest.skip("needs the git history")
     compose.aurora_image()
     compose.do(f"""docker build -t localhost/aurora-web deploy/compose/web; mkdir /var/stack
-        git archive {PREVIOUS_RELEASE} compose.yaml deploy | tar -C /var/stack -x; cd /var/stack
+        git archive {OLD_STACK} compose.yaml deploy | tar -C /var/stack -x; cd /var/stack
         {up}; {RELEASED_WEB.replace("docker compose up -d", up)}""", timeout_s=300)
     instances, started = await_healthy(compose, NODE, 2), node_starts(compose)
     compose.do(f"cp -r compose.yaml deploy /var/stack; cd /var/stack; {up}", timeout_s=300)

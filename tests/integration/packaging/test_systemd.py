@@ -81,7 +81,6 @@ def test_make_install_and_the_steps_of_the_manual(host):
     assert host.sh("systemctl list-units -q --state=active 'aurora*'") == ""
 
 
-@pytest.mark.release_check("builds an intermediate release")
 def test_an_upgrade_is_undone_if_the_node_does_not_start_and_can_be_repeated(host, old_installer):
     install_old(host, old_installer)
     before = membership(host)
@@ -102,6 +101,21 @@ def test_an_edited_unit_of_the_last_release_still_follows_the_key_file(host, old
     install_old(host, old_installer)
     host.sh(f"sed -i s/LimitNOFILE=.*/LimitNOFILE=4096/ {UNIT}; {STATIC}/install")
     assert host.service("LimitNOFILE") == "4096"
+    check_key_is_followed(host)
+
+
+@pytest.mark.parametrize("is_edited", [False, True], ids=["unchanged", "edited"])
+def test_units_without_a_checksum_are_replaced_unless_edited(host, is_edited):
+    """The samples are the units that the installer of 1.4.0 wrote."""
+    units = host.folder / "etc/systemd/system"
+    host.sh(f"{STATIC}/install && systemctl stop aurora")
+    current = (units / "aurora.service").read_text()
+    shutil.copytree(ROOT / "tests/integration/packaging/units-1.4.0", units, dirs_exist_ok=True)
+    if is_edited:
+        host.sh(f"sed -i s/LimitNOFILE=.*/LimitNOFILE=4096/ {UNIT}")
+    host.sh(f"systemctl daemon-reload && systemctl start aurora && {STATIC}/install")
+    assert [path.name for path in units.glob("*.new")] == ["aurora.service.new"] * is_edited
+    assert ((units / "aurora.service").read_text() == current) != is_edited
     check_key_is_followed(host)
 
 
