@@ -4,11 +4,11 @@
 #   docker build -f Containerfile -t localhost/aurora .
 #   podman build --format docker -t localhost/aurora .     (the default format drops HEALTHCHECK)
 FROM docker.io/library/debian:bookworm-slim AS build
-RUN apt-get update && apt-get install -y --no-install-recommends make ca-certificates zopfli
+RUN apt-get update && apt-get install -y --no-install-recommends make ca-certificates
 COPY . /source
 RUN cd /source && make static INSTALL_PACKAGES=yes && packaging/image build /image
 
-# `--target debian` builds a larger image with a shell, apt and the entry point of release 1.3.0.
+# `--target debian` builds a larger image with a shell and apt, and without the default variables.
 FROM docker.io/library/debian:bookworm-slim AS debian
 COPY --from=build /image/root/usr/ /usr/
 COPY --from=build /image/root/etc/ssl/ /etc/ssl/

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# dns.yaml - the resolver of stacks from before release 1.7.0; new ones use the profile `dns`
+# dns.yaml - the resolver for Podman, under which the profile `dns` does not work
 #
 #   docker compose -f compose.yaml -f deploy/compose/dns.yaml up -d
 #

@@ -42,8 +42,8 @@ impl AccessToken {
     }
 
     /// Returns the token for the next request, and those to try if it is refused: the file's
-    /// previous token, and then none. Release 1.9.0 ignored the file, so its token must not fail
-    /// a request that needs no token.
+    /// previous token, and then none. The file may be meant for another program, so its token must
+    /// not fail a request that needs no token.
     pub fn candidates(&self) -> (String, Vec<String>) {
         let mut file = match self {
             Self::Fixed(token) => return (token.clone(), Vec::new()),

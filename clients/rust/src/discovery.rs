@@ -166,7 +166,7 @@ impl DiscoveryClient {
         let own_id = Some(self.peer_id.as_str()).filter(|id| !id.is_empty());
         let query = [("sample", Some(size_text.as_str())), ("exclude", own_id)];
         let mut peers = self.other_peers(archetype, &query).await?;
-        // Nodes before 1.9.0 ignore `sample`, and return all peers in order.
+        // The original service ignores `sample`, and returns all peers in order.
         shuffle(&mut peers, &self.peer_id);
         peers.truncate(size);
         Ok(peers)
