@@ -1847,8 +1847,7 @@ components:
         keep: {type: boolean, description: Keeps an unhealthy report when the peer registers again}
         maintenance: {type: boolean, description: Starts or ends maintenance. A registration can only start it.}
         weight: {type: integer, minimum: 1, maximum: 1000, description: Overrides the registration's weight}
-        reset_weight: {type: boolean, description:
-            'Restores the weight of the registration. Nodes before 1.9.0 accept only the equivalent `"weight":"default"`.'}
+        reset_weight: {type: boolean, description: 'Restores the weight of the registration, like `"weight":"default"`.'}
         reason: {type: string, maxLength: 100}
     Reputation:
       type: object
