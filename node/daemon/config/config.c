@@ -115,6 +115,7 @@ static bool config_has(const struct node_config *config, const char *name)
 /* Updates the fields that depend on whether an option is set, whatever its value. */
 static void config_derive(struct node_config *config)
 {
+    config->has_access = config_has(config, "access");
     config->is_grace_fixed = config_has(config, "orphan-grace");
     config->has_write_wait = config_has(config, "write-wait");
     config->has_cors_origin = config_has(config, "cors-origin");
@@ -554,6 +555,15 @@ bool config_is_nearby(const struct node_config *config)
 {
     return config->nearby == NEARBY_ON ||
            (config->nearby == NEARBY_IF_KEYED && config->key_file[0] != '\0');
+}
+
+bool config_is_open_to_network(const struct node_config *config)
+{
+    bool is_reachable = false;
+
+    for (size_t i = 0; i < config->http_count; i++)
+        is_reachable |= !net_is_loopback(&config->http[i]);
+    return is_reachable && config->has_access && config->access == ACCESS_OPEN;
 }
 
 /* A forgotten node is no longer probed, so after a long partition only seeds reunite it with the

@@ -94,6 +94,7 @@ struct node_config {
     char key_file[CONFIG_PATH_MAX_BYTES];     /* "" for an open cluster, which anybody can join */
     char file[CONFIG_PATH_MAX_BYTES];         /* path from --config */
     enum access_mode access;                  /* which requests need an access token */
+    bool has_access;                          /* the user has set --access */
     bool is_check;                            /* --check was given */
     bool is_check_local;                      /* as --check=local: the file is for this machine */
     bool is_for_other_machine;                /* --check found that the node cannot start here */
@@ -180,6 +181,8 @@ const char *config_changed(const struct node_config *was, const struct node_conf
 /* Returns true if the options let this node search for other nodes on the local network. A node
  * that listens only on loopback never does. */
 bool config_is_nearby(const struct node_config *);
+/* Returns true if the user has set --access open, and HTTP listens beyond loopback. */
+bool config_is_open_to_network(const struct node_config *);
 /* Returns how soon the others may forget this node once it is gone, or 0 for the usual day. */
 uint32_t config_forget_after_s(const struct node_config *);
 /* Returns true if the add-on is on: by its own option, or else by --add-ons. */
