@@ -433,7 +433,7 @@ const struct option options[] = {
     {"Clients", "access", "open|write|all",
      "Which requests need an access token: none (`open`), those that change something (`write`), "
      "or `all`. Access control requires --key-file. Create tokens with `aurora token new`.",
-     .absent = "open, on loopback only", .expected = "open, write or all", .set = set_access},
+     "open", .unset = "auto", .expected = "open, write or all", .set = set_access},
     {NULL, "ttl", "DURATION",
      "How long a registration lasts without a heartbeat, unless it specifies its own TTL.",
      .kind = OPTION_WHOLE_SECONDS, FIELD(ttl_s), .least = PEER_TTL_MIN_S, .most = PEER_TTL_MAX_S,
