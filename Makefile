@@ -150,7 +150,7 @@ $(BUILD)/console.html: $(wildcard clients/web/console/* clients/web/pages/*) \
 # Without esbuild there is no bundle, so each build tries again.
 ESBUILD ?= esbuild
 $(BUNDLES): $(BUILD)/%.bundle.js: $(wildcard clients/web/*.js) node/daemon/app/bundle.sh NOTICE \
-    node/daemon/app/internal_names.txt | packages
+    | packages
 	$(call say,BUNDLE)
 	$(Q)mkdir -p $(@D) && node/daemon/app/bundle.sh $(call quoted,$(ESBUILD)) clients/web/$*.js $@
 $(BUILD)/node/pages_data.c: $(SERVED) $(BUNDLES) $(BUILD)/sim.html $(BUILD)/console.html FORCE
@@ -228,11 +228,11 @@ unit: $(UNIT)
 	$(Q)$(RUN) $(if $(SANITIZE),--jobs 1 $(HALVED),$(UNIT))
 scenario: $(SCENARIO)
 	$(Q)$(RUN) $(SCENARIO)
-integration: build-integration
+integration: build-extended
 	$(Q)$(RUN) tests/integration
 test-agents: all # runs real AI agents' programs, so it is not part of `test-all`
 	$(Q)$(IN_BUILD) /usr/bin/python3 -B -m pytest -p no:cacheprovider tests/agents
-test-systemd: build-integration # needs root
+test-systemd: build-extended # needs root
 	$(Q)$(IN_BUILD) AURORA_TEST_BOOTS=50 \
 	    /usr/bin/python3 -B -m pytest -p no:cacheprovider -v -k test_systemd \
 	    $(addprefix tests/integration/packaging/,test_systemd.py test_debian.py)
@@ -243,12 +243,9 @@ compatibility: all releases # needs root
 release-check: # needs root; STEPS="NAME..."
 	$(Q).ci/release $(STEPS)
 build-tests: $(UNIT) $(SCENARIO)
-build-extended: all static ci-releases $(BUILD)/tests/bench/asker $(BUILD)/bench-pages
-build-integration: build-extended releases
+build-extended: all static releases $(BUILD)/tests/bench/asker $(BUILD)/bench-pages
 # A test would build a missing release itself, but the compiler would then delay the other tests.
-ci-releases: packages
-	$(Q)$(IN_BUILD) tests/releases/build --ci
-releases: ci-releases
+releases: packages
 	$(Q)$(IN_BUILD) tests/releases/build
 
 asan:     SET = address
@@ -412,7 +409,7 @@ Test:
   test-sanitized  run the quick tests with real nodes that are built with sanitizers
   test-systemd    install by each method, and boot each 50 times with systemd
   test-wasm       build the Rust client as WebAssembly, and test it in Chromium
-  compatibility   test this build with the tests, clients and nodes of earlier releases
+  compatibility   test this build with the previous release's clients and examples
   release-check   run the checks that are too slow for .ci/run (STEPS="NAME...")
 
 Check the code and the tests:
@@ -475,7 +472,6 @@ help:
     sim-determinism sim-grid sim-mutants build-sanitized test-systemd test-no-addons compatibility \
     guards mutants screenshots reference bench bench-quick bench-page figures bench-programs \
     bench-public bench-packages deb static packages clean help test-sanitized sim-explore \
-    build-integration build-extended releases ci-releases sanitized-programs site sim-restore \
-    test-wasm
+    build-extended releases sanitized-programs site sim-restore test-wasm
 .SECONDARY:
 -include $(shell find $(BUILD) -name '*.d' -type f 2>/dev/null)

@@ -35,7 +35,6 @@ END
 if [ "$name" = aurora.js ]; then
     write_entry '* as exported' '...exported, default: {}'
     echo "export { default } from './$name';" >>"$sources/bundle.js"
-    omitted='/^# Only for rooms/,$d'
     set --
 else
     write_entry '{ AuroraError, joinRoom }' 'AuroraError, joinRoom'
@@ -46,12 +45,10 @@ else
     echo 'export const openConnection = (Given = RTCPeerConnection, given) => new Given(given);' \
         >"$sources/rtc_adapter.js"
     sed -i -E 's/\bisNode (\?|&&)/false \1/' "$sources"/*.js
-    omitted=
     set -- --define:process=undefined
 fi
-internal=$(sed "$omitted; /^#/d" "${0%/*}/internal_names.txt" | xargs | tr ' ' '|')
 "$esbuild" "$sources/bundle.js" --bundle --format=esm --minify --log-level=warning "$@" \
-    "--mangle-props=^($internal)\$" >"$output.new"
+    >"$output.new"
 # Minifying removes the modules' licence headers.
 sed -i "1i /*! Aurora | $(grep -m 1 ^Copyright NOTICE) | SPDX-License-Identifier: Apache-2.0 */" \
     "$output.new"

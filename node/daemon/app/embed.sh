@@ -55,16 +55,7 @@ for pair in "$@"; do
     /sim) script="$script 'wasm-unsafe-eval'" ;; # allows WebAssembly, but not eval()
     esac
     compressed=$packed/$count.gz
-    # Every visitor waits for a bundle. zopfli compresses better, but slowly, so its result is kept.
-    if [ "$file" != "${file%.bundle.js}" ] && command -v zopfli >/dev/null; then
-        compressed=$packed/$etag.gz
-        if [ ! -e "$compressed" ]; then
-            zopfli -c "$file" >"$compressed.new"
-            mv "$compressed.new" "$compressed"
-        fi
-    else
-        gzip -9n <"$file" >"$compressed"
-    fi
+    gzip -9n <"$file" >"$compressed"
     # The labels are global, because -flto may put the table into another object.
     labels="page_$count, page_${count}_end, packed_$count, packed_${count}_end"
     cat <<C

@@ -12,8 +12,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[3]
 GROUP_MAX = 12
 # Steps of other targets, and targets that another one's line mentions.
 UNLISTED = {"FORCE", "help", "packages", "releases", "man", "uninstall", "asan", "ubsan",
-            "bench-packages", "bench-programs", "build-integration", "build-sanitized",
-            "build-tests", "fuzz-build", "build-extended", "ci-releases", "sanitized-programs"}
+            "bench-packages", "bench-programs", "build-sanitized",
+            "build-tests", "fuzz-build", "build-extended", "sanitized-programs"}
 
 
 def make(*words: str) -> str:
