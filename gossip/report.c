@@ -2,6 +2,8 @@
 /* report.c - reports the gossip core's status to the host program about once a second */
 #include "gossip/report.h"
 
+#include <string.h>
+
 #include "base/mem.h"
 #include "gossip/lease/copies.h"
 #include "gossip/lease/reissue.h"
@@ -16,6 +18,17 @@
 #define REPORT_EARLY_MS    500
 /* Time between reports while clients are waiting for the rest of the registry. */
 #define REPORT_PARTIAL_MS 100
+
+static void outdated_describe(const struct life *life, struct gossip_outdated *out)
+{
+    struct alive alive;
+    if (life == NULL || !statement_read_alive(blob_span(life->statement), &alive))
+        return;
+    out->tag = life->tag;
+    memcpy(out->name, alive.name.data, alive.name.len);
+    if (alive.release.len > 0)
+        memcpy(out->release, alive.release.data, alive.release.len);
+}
 
 void gossip_status_now(const struct gossip *g, struct gossip_status *status)
 {
@@ -43,6 +56,7 @@ void gossip_status_now(const struct gossip *g, struct gossip_status *status)
         .stats = g->stats,
     };
     status->version_needed = sync_version_needed(g, &status->version_needed_by);
+    outdated_describe(outdated_first(g), &status->outdated);
     status->logs = (uint32_t)g->registry->log_count;
     for (size_t i = 0; g->registry->doubted_count > 0 && i < g->registry->log_count; i++)
         status->logs_behind += g->registry->logs[i]->state == LOG_BEHIND;
@@ -88,6 +102,7 @@ bool gossip_events_may_wait(const struct gossip *g)
 void report_now(struct gossip *g)
 {
     versions_check(g);
+    outdated_check(g);
     log_state_report_all(g);
     struct gossip_status *status = mem_alloc(sizeof *status);
     gossip_status_now(g, status);

@@ -97,6 +97,13 @@ enum gossip_conflict {
     CONFLICT_KEY_HIGHER, /* our key is used with a higher epoch, so this node must stop */
 };
 
+/* A running node that is too old to be a member (outdated.h). */
+struct gossip_outdated {
+    uint64_t tag; /* 0 if there is none */
+    char name[NODE_NAME_MAX_BYTES + 1];
+    char release[NODE_RELEASE_MAX_BYTES + 1]; /* may be empty */
+};
+
 struct gossip_status {
     bool converged;
     bool synced; /* true once the first sync is complete */
@@ -109,6 +116,7 @@ struct gossip_status {
     /* The protocol version needed to understand everything in the cluster, and the tag of a member
      * that uses it. Both are 0 if our version is new enough. */
     uint64_t version_needed, version_needed_by;
+    struct gossip_outdated outdated;
     uint32_t health; /* Lifeguard's local health multiplier, from 0 (healthy) to HEALTH_MAX */
     uint32_t members_alive, members; /* both include this node */
     uint64_t peers_visible, records_held, deletions_held;

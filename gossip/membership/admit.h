@@ -17,8 +17,8 @@ bool admit_has_room(const struct gossip *);
  * the same statement. Sets *out to the signer's entry in the member table, or to NULL. */
 enum news_verdict admit_alive(struct gossip *, struct span statement, struct member **out);
 /* Handles the entry of an unknown member that has been gone since `since_ms`. If either the sender
- * or this node has forgotten the member, adds it only for the sake of its logs, and returns true.
- * `flags` are those of the entry (roster.h). */
+ * or this node has forgotten the member, or if it is outdated (outdated.h), adds it only for the
+ * sake of its logs, and returns true. `flags` are those of the entry (roster.h). */
 bool admit_dismissed(struct gossip *, struct span statement, const struct alive *, uint64_t flags,
                      int64_t since_ms);
 /* Handles a LEFT. `since_ms` is the time at which the member left. */

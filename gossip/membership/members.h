@@ -17,6 +17,7 @@
 #include "gossip/membership/forgotten.h"
 #include "gossip/membership/life.h"
 #include "gossip/membership/link.h"
+#include "gossip/membership/outdated.h"
 #include "gossip/membership/versions.h"
 
 struct gossip;
@@ -119,6 +120,7 @@ struct members {
     uint64_t refuted_ms;
     struct forgotten forgotten;
     uint64_t asked_forgotten_ms;
+    struct outdated_node outdated[OUTDATED_MAX];
 };
 
 /* Returns the member's link, and creates it if necessary. */

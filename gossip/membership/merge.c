@@ -56,13 +56,15 @@ static void entry_admit(struct gossip *g, const struct entry_read *entry)
 {
     struct member *member;
     struct alive alive;
-    if (entry->class != CLASS_ALIVE && statement_read_alive(entry->alive, &alive) &&
-        members_find(g, node_tag(&alive.id)) == NULL) {
+    if (entry->class != CLASS_ALIVE && statement_read_alive(entry->alive, &alive)) {
         int64_t since_ms = (int64_t)g->now.mono_ms - (int64_t)entry->age_ms;
         /* Do not add an unknown member that died or left too long ago. */
-        if (entry->age_ms >= g->config.old_member_forget_ms ||
-            admit_dismissed(g, entry->alive, &alive, entry->flags, since_ms))
+        if (members_find(g, node_tag(&alive.id)) == NULL &&
+            (entry->age_ms >= g->config.old_member_forget_ms ||
+             admit_dismissed(g, entry->alive, &alive, entry->flags, since_ms)))
             return;
+        if (alive.protocol_version < PROTOCOL_VERSION_MIN)
+            return; /* admit_alive would take the statement for a sign of life */
     }
     if (admit_alive(g, entry->alive, &member) == NEWS_BAD)
         drop_count(g, DROP_BAD_SIGNATURE);

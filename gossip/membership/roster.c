@@ -177,6 +177,7 @@ void roster_on_pull(struct gossip *g, struct member *from, const struct wire_mes
     int pages = g->outbox->count < QUEUE_SHORT && !is_busy_seed ? ROSTER_PAGES : 1;
     if (g->outbox->count > QUEUE_LONG)
         return;
+    outdated_pass_on(g, from);
     for (int i = 0; i < pages && through != UINT64_MAX; i++)
         through = send_page(g, from, through);
 }

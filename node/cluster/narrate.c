@@ -51,6 +51,7 @@ struct narrator {
     /* Highest required protocol version about which this node has warned. It warns once per
      * version. */
     uint64_t version_needed;
+    uint64_t outdated_tag; /* from the last status */
     struct log_limit names, drops[DROP_REASONS];
 };
 
@@ -202,8 +203,7 @@ static const struct {
                             "the members are running different but compatible releases"},
     [MIXTURE_INCOMPATIBLE] = {LOG_LEVEL_WARNING, "cluster.incompatible",
                               "some members are running incompatible releases; install the same "
-                              "release on all nodes. Release 1.5 and older cannot converge while "
-                              "any peer has more than 512 bytes of metadata"},
+                              "release on all nodes"},
 };
 
 static void narrate_mixture(struct narrator *narrator)
@@ -225,14 +225,13 @@ void narrator_watch_access(struct narrator *narrator)
 }
 
 /* Members do not announce their --access. But one that serves HTTP at its own network address, and
- * does not announce that it is open, must require tokens. Before protocol 6, none announced it. */
+ * does not announce that it is open, must require tokens. */
 static bool is_protected(const struct blob *blob)
 {
     struct alive alive;
     char url[NODE_URL_MAX_BYTES + 1], host[NET_TEXT_BYTES];
 
-    if (blob == NULL || !statement_read_alive(blob_span(blob), &alive) || alive.is_open ||
-        alive.protocol_version < 6)
+    if (blob == NULL || !statement_read_alive(blob_span(blob), &alive) || alive.is_open)
         return false;
     span_text(alive.http_url, url, sizeof url);
     for (size_t i = 0; i < alive.address_count; i++)
@@ -415,6 +414,17 @@ static void narrate_version(struct narrator *narrator, const struct gossip_statu
             log_text("release", known == NULL ? "" : known->dialect.release));
 }
 
+static void narrate_outdated(struct narrator *narrator, const struct gossip_outdated *node)
+{
+    char text[OUTDATED_TEXT_BYTES], tag[NUMBER_HEX_SIZE];
+
+    if (node->tag != 0 && node->tag != narrator->outdated_tag)
+        log_say(mixtures[MIXTURE_INCOMPATIBLE].level, mixtures[MIXTURE_INCOMPATIBLE].event,
+                mixture_describe_outdated(node, true, text), log_text("member", node->name),
+                log_text("id", number_to_hex(node->tag, tag)), log_text("release", node->release));
+    narrator->outdated_tag = node->tag;
+}
+
 /* Warns at 90 % of the quota, and again only after the use has fallen below 80 %. */
 static void narrate_quota(struct narrator *narrator, const struct gossip_status *status)
 {
@@ -450,6 +460,7 @@ static void narrate_deletions(struct narrator *narrator, const struct gossip_sta
 static void narrate_status(struct narrator *narrator, const struct gossip_status *status)
 {
     narrate_version(narrator, status);
+    narrate_outdated(narrator, &status->outdated);
     narrate_quota(narrator, status);
     narrate_deletions(narrator, status);
     if (status->cut_off != narrator->was_cut_off)

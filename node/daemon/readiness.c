@@ -3,10 +3,12 @@
  * and the service manager */
 #include "node/daemon/readiness.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "node/cluster/view/mixture.h"
 #include "node/daemon/config/limits.h"
 #include "node/daemon/notify.h"
 #include "node/system/clock.h"
@@ -14,6 +16,8 @@
 
 /* How long a starting node waits for a seed before it reports the likely cause. */
 #define JOIN_EXPLAIN_MS 3000
+
+static_assert(OUTDATED_TEXT_BYTES <= JOIN_FAILURE_MAX_BYTES, "it can be the cause of a failure");
 
 /* --- The decision --- */
 
@@ -73,6 +77,8 @@ static enum unready absence(struct judgement *judgement, const struct gossip_sta
 
     if (!status->synced || status->partial)
         return UNREADY_STARTING;
+    if (status->outdated.tag != 0 && status->members_alive == 1)
+        return UNREADY_INCOMPATIBLE;
     if (status->cut_off)
         return UNREADY_CUT_OFF;
     return is_unheard ? UNREADY_UNHEARD : READY;
@@ -172,6 +178,8 @@ static bool has_failed_to_join(struct readiness *readiness, const struct gossip_
                  "The only reply was a refusal, because the cluster has reached its limit of %d "
                  "members: stop or forget another node.",
                  MEMBERS_MAX);
+    if (status->outdated.tag != 0)
+        (void)mixture_describe_outdated(&status->outdated, true, text);
     if (strcmp(text, readiness->join_failure) != 0 || is_waiting != readiness->was_waiting) {
         readiness->was_waiting = is_waiting;
         memcpy(readiness->join_failure, text, strlen(text) + 1);

@@ -143,29 +143,16 @@ static int member_by_name(const void *a, const void *b)
 
 static void put_outdated(struct api *api, struct json_writer *json)
 {
-    const struct view_member *member = view_outdated_member(&api->view);
-    char room[NUMBER_HEX_SIZE], tag[NUMBER_HEX_SIZE], text[NODE_NAME_MAX_BYTES + 320];
+    const struct gossip_outdated *node = view_outdated_member(&api->view);
+    char text[OUTDATED_TEXT_BYTES];
 
-    if (member == NULL) {
+    if (node == NULL) {
         writer_put_string(json, "outdated", NULL);
         return;
     }
-    struct span name = view_node_name(&api->view, member->tag, room);
-    bool is_gone = member->state >= MEMBER_UNREACHABLE;
-    /* The advice uses the ID, because the member's replacement often has the same name. */
-    number_to_hex(member->tag, tag);
-    snprintf(text, sizeof text,
-             "the consistency guarantees are suspended, because %.*s has an older release; %s%s%s",
-             (int)name.len, (const char *)name.data,
-             view_mixture(&api->view) == MIXTURE_INCOMPATIBLE
-                 ? "that release cannot serve clients until you shrink or remove all peers with "
-                   "more than 512 bytes of metadata; otherwise, "
-                 : "",
-             is_gone ? "if it will not return, run: sudo aurora forget " : "upgrade it",
-             is_gone ? tag : "");
     writer_put_object(json, "outdated");
-    writer_put_text(json, "name", name);
-    writer_put_string(json, "text", text);
+    writer_put_string(json, "name", node->name);
+    writer_put_string(json, "text", mixture_describe_outdated(node, true, text));
     writer_object_close(json);
 }
 

@@ -36,7 +36,8 @@ static void find_sync_faults(const struct api *api, struct node_problems *list)
     struct fault diverged = {"diverged", "inconsistent records", step, .wait_s = SYNC_WAIT_S};
     char room[NUMBER_HEX_SIZE];
 
-    if (!api_is_converged(api) && trouble_now(api) == TROUBLE_NONE)
+    if (!api_is_converged(api) && trouble_now(api) == TROUBLE_NONE &&
+        view_outdated_member(&api->view) == NULL)
         node_problems_report(list, &behind, "it has not caught up, and may be missing peers");
     for (size_t i = 0; i < api->view.home_count; i++) {
         const struct view_home *home = api->view.homes[i];
@@ -55,9 +56,14 @@ static void find_mixed_releases(const struct api *api, struct node_problems *lis
     const char *step = "install the same release on all nodes; see: aurora members --all";
     struct fault incompatible = {"incompatible", "incompatible releases", .next_step = step};
     struct fault mixed = {"mixed-releases", "unfinished upgrade", step, .wait_s = UPGRADE_WAIT_S};
+    struct fault outdated = {"incompatible", "incompatible releases", .next_step = OUTDATED_STEP};
     enum mixture_kind mixture = view_mixture(&api->view);
+    const struct gossip_outdated *node = view_outdated_member(&api->view);
+    char text[OUTDATED_TEXT_BYTES];
 
-    if (mixture == MIXTURE_INCOMPATIBLE || api->view.status.version_needed != 0)
+    if (node != NULL)
+        node_problems_report(list, &outdated, "%s", mixture_describe_outdated(node, false, text));
+    else if (mixture == MIXTURE_INCOMPATIBLE || api->view.status.version_needed != 0)
         node_problems_report(list, &incompatible,
                              "older nodes cannot read the data of newer ones, and may lack peers");
     else if (mixture != MIXTURE_NONE)

@@ -19,6 +19,8 @@ static const struct {
     [UNREADY_BEHIND] = {"behind",
                         "this node was disconnected, and is catching up with the cluster"},
     [UNREADY_LEAVING] = {"leaving", "this node is leaving the cluster: use another node"},
+    [UNREADY_INCOMPATIBLE] = {"incompatible", "the other nodes run an incompatible release: "
+                                              "upgrade them to Aurora 1.11.0 first"},
 };
 
 const char *unready_name(enum unready why)

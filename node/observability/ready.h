@@ -17,6 +17,7 @@ enum unready {
     UNREADY_UNHEARD, /* other nodes do not receive our packets */
     UNREADY_BEHIND,  /* catching up after a disconnection */
     UNREADY_LEAVING,
+    UNREADY_INCOMPATIBLE, /* all other running nodes are too old to be members */
 };
 
 /* The readiness state, shared by all threads. */

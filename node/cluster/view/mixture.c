@@ -3,6 +3,7 @@
 #include "node/cluster/view/mixture.h"
 
 #include <stdbool.h>
+#include <stdio.h>
 #include <string.h>
 
 struct dialect dialect_of(const struct alive *alive)
@@ -11,8 +12,6 @@ struct dialect dialect_of(const struct alive *alive)
 
     if (alive->release.len > 0)
         memcpy(dialect.release, alive->release.data, alive->release.len);
-    if (dialect.needs == 0 && dialect.reads > 0)
-        dialect.needs = 1; /* members that speak protocol version 1 do not announce `needs` */
     return dialect;
 }
 
@@ -36,4 +35,14 @@ void mixture_add(struct mixture *mixture, enum member_state state, const struct 
         mixture->kind = MIXTURE_INCOMPATIBLE;
     else if (dialects_differ(dialect, &mixture->first))
         mixture->kind = MIXTURE_COMPATIBLE;
+}
+
+const char *mixture_describe_outdated(const struct gossip_outdated *node, bool with_step,
+                                      char out[OUTDATED_TEXT_BYTES])
+{
+    snprintf(out, OUTDATED_TEXT_BYTES,
+             "%s runs an incompatible release (%s), so its peers are missing here%s", node->name,
+             node->release[0] != '\0' ? node->release : "unknown",
+             with_step ? "; " OUTDATED_STEP : "");
+    return out;
 }

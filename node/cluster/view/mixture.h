@@ -11,7 +11,6 @@
 
 /* The release and protocol versions that a member announces. */
 struct dialect {
-    /* Empty for release 0.1.0, which does not announce its number. */
     char release[NODE_RELEASE_MAX_BYTES + 1];
     uint64_t reads; /* highest protocol version that the member can read, or 0 if unknown */
     uint64_t needs; /* lowest protocol version that can read everything the member writes */
@@ -36,3 +35,11 @@ struct mixture {
 
 /* Adds a member. Ignores it if it is dead, or if its release is unknown. */
 void mixture_add(struct mixture *, enum member_state, const struct dialect *);
+
+#define OUTDATED_STEP                                                                       \
+    "upgrade it to Aurora 1.11.0 first, and then to this release; if it has stopped for good, " \
+    "run `aurora forget` for it on a node that runs 1.11.0"
+#define OUTDATED_TEXT_BYTES (NODE_NAME_MAX_BYTES + NODE_RELEASE_MAX_BYTES + 256)
+/* Writes a sentence that names a node which is too old to be a member. Returns `out`. */
+const char *mixture_describe_outdated(const struct gossip_outdated *, bool with_step,
+                                      char out[OUTDATED_TEXT_BYTES]);

@@ -256,9 +256,8 @@ struct view_home *view_home_find(const struct view *, uint64_t tag, uint64_t epo
 struct view_member *view_member_named(const struct view *, struct span name);
 bool view_peer_has(const struct view_peer *, struct span archetype);
 enum mixture_kind view_mixture(const struct view *);
-/* Returns a member whose release suspends the consistency guarantees, or NULL. Prefers a dead one,
- * which a rolling upgrade would not fix. */
-const struct view_member *view_outdated_member(const struct view *);
+/* Returns a running node that is too old to be a member, or NULL. */
+const struct gossip_outdated *view_outdated_member(const struct view *);
 
 /* Returns the node's name. If the name is unknown, returns the node's tag in hexadecimal, which is
  * written to `room`. */

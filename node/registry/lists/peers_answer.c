@@ -154,11 +154,14 @@ void api_v1_peers(struct api *api, const struct api_call *call)
 static bool require_complete(struct api *api, const struct api_call *call)
 {
     bool is_isolated = api->view.status.cut_off && view_is_complete(&api->view);
+    const struct gossip_outdated *outdated = view_outdated_member(&api->view);
+    char text[OUTDATED_TEXT_BYTES];
 
     if (api_is_converged(api) ||
         (is_isolated && query_allows_isolated(&api->query, call->request->query)))
         return true;
     api_error(api, call->exchange, 503,
+              outdated != NULL ? mixture_describe_outdated(outdated, true, text) :
               is_isolated ? "this node is cut off from the cluster; use another node, or add "
                             "allow_isolated=true to accept a list that may be incomplete"
                           : "this node has not finished syncing with the cluster; try again");

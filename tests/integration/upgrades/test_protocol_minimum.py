@@ -1,0 +1,150 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A node beside one whose protocol is below the minimum reports it, and recovers by itself."""
+
+from __future__ import annotations
+
+from typing import Callable, Sequence
+
+import pytest
+
+from harness import BUILD, Cluster, Node, aurora, ended, secret_file, wait_until
+from releases import PREVIOUS, TODAY, TOO_OLD, Release, program
+
+pytestmark = pytest.mark.extended("builds older releases", minutes=2)
+
+# A node that is too old counts as running for 15 s after its last sign of life.
+RECOVERY_S = 45
+
+
+def add(
+    cluster: Cluster, name: str, release: Release, seeds: Sequence[Node], *options: str
+) -> Node:
+    cluster.program = program(release)
+    node: Node = cluster.add(name, options, seeds)
+    return node
+
+
+def register(node: Node) -> None:
+    """Registers a peer that is named after the node."""
+    wait_until(lambda: node.register(f"at-{node.name}", ttl=600).ok, 20, "it takes registrations")
+
+
+def assert_reports(node: Node, old: Node) -> None:
+    wait_until(lambda: node.status()["outdated"], 20, f"{node.name} has noticed {old.name}")
+    status = node.status()
+    assert status["outdated"]["name"] == old.name
+    assert not (status["compatible"] or status["converged"] or status["complete"])
+    assert node.get("/discover").headers.get("X-Aurora-Converged") != "true"
+    assert node.members().get(old.name) != "alive"
+    assert node.metric("aurora_compatible") == 0
+
+    def problems() -> str:
+        return str(ended(BUILD / "aurora", "problems", "--node", node.url("")).stdout)
+
+    wait_until(lambda: "incompatible" in problems(), 20, "the problem is listed")
+    status_text = ended(BUILD / "aurora", "status", "--node", node.url("")).stdout
+    for text in (status_text, problems(), node.said("cluster.incompatible")[0]):
+        assert f"{old.name} runs" in text and "1.11.0" in text, text
+
+
+def assert_recovers(node: Node, *peers: str) -> None:
+    def is_whole() -> bool:
+        return bool(node.status()["complete"]) and set(node.peers()) == set(peers)
+
+    wait_until(is_whole, RECOVERY_S, f"{node.name} has {peers}")
+    assert node.status()["outdated"] is None and node.status()["compatible"]
+    assert "incompatible" not in node.get("/v1/problems").text
+    wait_until(lambda: node.get("/ready").ok, 20, "it is ready")
+
+
+def test_seed_that_is_too_old_is_reported_until_it_is_upgraded(cluster: Cluster) -> None:
+    old = add(cluster, "old", TOO_OLD, [])
+    register(old)
+    new = add(cluster, "new", TODAY, [old])
+    assert_reports(new, old)
+    wait_until(lambda: new.get("/ready").json()["reason"] == "incompatible", 10, "it says why")
+    wait_until(lambda: old.said("node.too_old"), 10, "the old node reports it too")
+
+    old.replace(program(PREVIOUS))
+    assert_recovers(new, "at-old")
+
+
+def test_joining_node_that_is_too_old_is_reported_until_it_stops(cluster: Cluster) -> None:
+    new = add(cluster, "new", TODAY, [])
+    register(new)
+    old = add(cluster, "old", TOO_OLD, [new])
+    assert_reports(new, old)
+    later = add(cluster, "later", TODAY, [new])
+    assert_reports(later, old)
+    assert not later.said("converged")
+
+    old.kill()
+    assert_recovers(new, "at-new")
+    assert_recovers(later, "at-new")
+
+
+def test_cluster_upgrades_through_the_previous_release(cluster: Cluster) -> None:
+    middle = add(cluster, "middle", PREVIOUS, [])
+    old = add(cluster, "old", TOO_OLD, [middle])
+    cluster.wait_all_alive()
+    new = add(cluster, "new", TODAY, [middle])
+    for node in cluster.nodes:
+        register(node)
+    assert_reports(new, old)
+    assert not new.said("converged")
+
+    for node, release in ((old, PREVIOUS), (middle, TODAY), (old, TODAY)):
+        node.replace(program(release))
+        cluster.wait_all_alive(RECOVERY_S)
+        for each in cluster.nodes:
+            assert_recovers(each, "at-old", "at-middle", "at-new")
+
+
+@pytest.mark.parametrize("end", [Node.kill, Node.stop], ids=["dead", "left"])
+def test_peers_of_a_stopped_member_that_is_too_old_stay_listed(
+    cluster: Cluster, end: Callable[[Node], object]
+) -> None:
+    middle = add(cluster, "middle", PREVIOUS, [], "--orphan-grace", "600")
+    add(cluster, "witness", PREVIOUS, [middle], "--orphan-grace", "600")  # a death needs a quorum
+    old = add(cluster, "old", TOO_OLD, [middle])
+    cluster.wait_all_alive()
+    register(old)
+    wait_until(middle.peers, 10, "the peer has spread")
+    early = add(cluster, "early", TODAY, [middle], "--orphan-grace", "600")
+    assert_reports(early, old)
+
+    end(old)
+    assert_recovers(early, "at-old")
+    late = add(cluster, "late", TODAY, [middle], "--orphan-grace", "600")
+    assert_recovers(late, "at-old")
+    assert not late.said("cluster.incompatible")
+
+
+def test_unreachable_member_that_is_too_old_is_reported_until_forgotten(cluster: Cluster) -> None:
+    cluster.options += ["--probe-interval", "0.2", "--suspicion-min", "0.5"]
+    middle = add(cluster, "middle", PREVIOUS, [])
+    old = add(cluster, "old", TOO_OLD, [middle])
+    new = add(cluster, "new", TODAY, [middle])
+    wait_until(lambda: middle.sees_alive(["old", "new"]), 20, "both have joined")
+    old.kill()
+    wait_until(lambda: middle.members()["old"] == "unreachable", 30, "no quorum is reached")
+    assert_reports(new, old)
+
+    aurora("forget", "old", "--data", middle.data)
+    assert_recovers(new)
+
+
+def test_node_without_the_cluster_key_is_not_reported(cluster: Cluster) -> None:
+    def key(digit: str) -> str:
+        return str(secret_file(cluster.folder / f"{digit}.key", digit * 64 + "\n"))
+
+    new = add(cluster, "new", TODAY, [], "--key-file", key("1"), "--access", "open")
+    add(cluster, "old", TOO_OLD, [new], "--key-file", key("2"))
+    dropped = 'aurora_drops_total{reason="unknown_key"} '
+
+    def count() -> int:
+        return int(new.get("/metrics").text.partition(dropped)[2].split("\n")[0] or 0)
+
+    wait_until(lambda: count() >= 3, 20, "its JOINs have arrived")
+    assert_recovers(new)
+    assert not new.said("cluster.incompatible")
