@@ -40,7 +40,6 @@ json GET /
 GET /demo
 GET /clients/web/aurora.js
 GET /clients/web/aurora.d.ts
-GET /clients/web/aurora.wasm
 GET /v1
 POST /register {"peer_id":"a","port":1,"archetypes":["x"],"metadata":{"k":"v"},"ttl_seconds":60}
 POST /register {"peer_id":"b","port":"2","ip":"192.0.2.1","archetypes":null,"metadata":null}

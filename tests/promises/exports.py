@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Collects the exports of the clients: the Python package, the ES module, its types, and
-WebAssembly."""
+"""Collects the exports of the clients: the Python package, the ES module and its types."""
 
 from __future__ import annotations
 

@@ -16,8 +16,6 @@ SIM = BUILD / "aurora-sim"
 # Matches an option and its description, which ends at the next line with less indentation.
 OPTION = re.compile(r"^  (--[a-z-]+)(.*(?:\n {8,}.*)*)", re.M)
 DEFAULT = re.compile(r"\((?:default: ([^;)]+)[^)]*|(\d+))\)")
-# The --help text in 0.1.0 gave the wrong default. The program's behaviour has not changed.
-MISTAKEN = {("--suspicion-min", "2"): "2.5"}
 
 SIMULATIONS = """
 --version
@@ -43,7 +41,7 @@ registrations 20 a minute
 """
 
 
-def default_of(option: str, text: str) -> str:
+def default_of(text: str) -> str:
     """Returns the option's default. Returns "" for descriptions such as "the host name", and for
     variables."""
     found = DEFAULT.search(" ".join(text.split()))
@@ -53,11 +51,11 @@ def default_of(option: str, text: str) -> str:
         return (meant.group(1) or meant.group(2)) if meant else ""
     if value == "none" or value.startswith("AURORA_") or " " in value.replace(", ", ""):
         return ""
-    return MISTAKEN.get((option, value), value)
+    return value
 
 
 def options(help_text: str) -> Dict[str, str]:
-    found = {name: default_of(name, text) for name, text in OPTION.findall(help_text)}
+    found = {name: default_of(text) for name, text in OPTION.findall(help_text)}
     return {name: value for name, value in found.items() if name not in ("--help", "--version")}
 
 
@@ -99,8 +97,7 @@ def settings() -> Dict[str, str]:
     for name, usual, taken in re.findall(
         r"^  (\w+) +(\S+) +(\S+)", text_of(SIM, "settings"), re.M
     ):
-        # The default protocol is the simulator's newest one, which changes with each release.
-        found[name] = "newest" if name == "protocol" else usual
+        found[name] = usual
         if "|" in taken:
             found.update({f"{name}={word}": "accepted" for word in taken.split("|")})
     return found

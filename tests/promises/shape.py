@@ -7,7 +7,7 @@ An offer is a tree of names. Its leaves are strings: the type of a value, a defa
 
 from __future__ import annotations
 
-from typing import AbstractSet, Any, Dict, List, Union
+from typing import AbstractSet, Any, Dict, List, NamedTuple, Union
 
 Offer = Dict[str, Any]
 
@@ -79,19 +79,28 @@ def is_named_now(name: str, offered: Any) -> bool:
     return name.startswith("*") and isinstance(offered, dict) and "needs" in offered
 
 
-def broken(promised: Union[Offer, str], offered: Any, where: str = "") -> List[str]:
-    """Returns a line for each broken promise."""
+class Difference(NamedTuple):
+    path: tuple[str, ...]
+    change: str
+
+    def __str__(self) -> str:
+        return f"{' > '.join(self.path)}: {self.change}"
+
+
+def broken(
+    promised: Union[Offer, str], offered: Any, path: tuple[str, ...] = ()
+) -> List[Difference]:
+    """Returns everything that has disappeared or changed."""
     if isinstance(promised, str):
         if not isinstance(offered, str) or not is_kept(promised, offered):
-            return [f"{where}: was {promised or 'nothing'}, is {offered or 'nothing'}"]
+            return [Difference(path, f"was {promised or 'nothing'}, is {offered or 'nothing'}")]
         return []
-    lines: List[str] = []
+    found: List[Difference] = []
     for name, each in promised.items():
-        place = f"{where} > {name}" if where else name
         if is_named_now(name, offered):
             continue
         if not isinstance(offered, dict) or name not in offered:
-            lines.append(f"{place}: has disappeared")
+            found.append(Difference((*path, name), "has disappeared"))
         else:
-            lines += broken(each, offered[name], place)
-    return lines
+            found += broken(each, offered[name], (*path, name))
+    return found

@@ -53,10 +53,15 @@ def take(paths: List[str], read: Callable[[str], str]) -> Tables:
     }
 
 
+def pattern_of(route: str) -> str:
+    """Returns a regular expression for the requests of a route, such as `GET /v1/peers/{id}`."""
+    pattern = re.escape(route).replace(r"/\{path\}", "/.*")
+    return re.sub(r"\\\{.*?\\\}", "[^/]+", pattern)
+
+
 def statuses(route: str, promised: Offer) -> List[int]:
     """Returns the statuses of all promised responses of a route."""
-    pattern = re.escape(route).replace(r"/\{path\}", "/.*")
-    pattern = re.sub(r"\\\{.*?\\\}", "[^/]+", pattern)
+    pattern = pattern_of(route)
     return [
         int(response["status"])
         for request, response in {**promised["answers"], **promised["routes"]}.items()

@@ -21,12 +21,9 @@ function offerOf(value) {
 }
 
 const module = Object.entries(await import(new URL('aurora.js', folder)));
-const wasm = await WebAssembly.instantiate(await readFile(new URL('aurora.wasm', folder)));
 const { exports } = JSON.parse(await readFile(new URL('package.json', folder)));
 
 console.log(JSON.stringify({
   'aurora.js': Object.fromEntries(module.map(([name, value]) => [name, offerOf(value)])),
-  'aurora.wasm': Object.fromEntries(Object.entries(wasm.instance.exports).map(([name, value]) =>
-    [name, typeof value === 'function' ? `function of ${value.length}` : 'memory'])),
   'package.json': Object.fromEntries(Object.keys(exports).map((name) => [name, 'export'])),
 }));

@@ -1,21 +1,23 @@
 # SPDX-License-Identifier: Apache-2.0
 """Checks that released routes, messages, fields, options, metrics, events and names still exist.
 
-tests/promises/released.json lists them, as collected by tests/promises/take. Additions are free. If
-something is missing or changes its meaning, users' programs break: keep the old form beside the new
-one.
+tests/promises/released.json lists them, as collected by tests/promises/take. Additions are free. A
+documented name may disappear or change its result only if an upgrade step of CHANGES.md names it.
 """
 
 import copy
+import functools
 import json
 import pathlib
 import shutil
 import sys
+import tempfile
 
 import pytest
 
+import upgrade_steps
 from harness import ended, run
-from releases import RELEASES
+from releases import PREVIOUS, unpack
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 PROMISES = ROOT / "tests" / "promises"
@@ -23,6 +25,7 @@ sys.path.append(str(PROMISES))
 
 import exports  # noqa: E402  (needs the path above)
 import offer  # noqa: E402
+import permitted  # noqa: E402
 import shape  # noqa: E402
 import tables  # noqa: E402
 
@@ -39,11 +42,29 @@ def offered(tmp_path_factory: pytest.TempPathFactory) -> shape.Offer:
     return offer.take(ROOT, tmp_path_factory.mktemp("offer"))
 
 
+def require_history() -> None:
+    words = ("git", "cat-file", "-e", PREVIOUS.commit)
+    if not shutil.which("git") or ended(*words, cwd=ROOT).returncode != 0:
+        pytest.skip("releases are read from the git history, and this tree has none")
+
+
+@functools.lru_cache(maxsize=None)
+def released_manual() -> str:
+    require_history()
+    with tempfile.TemporaryDirectory() as folder:
+        unpack(PREVIOUS, pathlib.Path(folder))
+        return permitted.code_of_manual(pathlib.Path(folder))
+
+
+def assert_permitted(differences: list[shape.Difference], routes: list[str]) -> None:
+    if lines := permitted.violations(differences, routes, upgrade_steps.read(), released_manual):
+        pytest.fail("\n".join([f"changed since {PREVIOUS.version}:", *lines]), pytrace=False)
+
+
 def test_all_that_was_released_is_still_there(promised: shape.Offer, offered: shape.Offer) -> None:
-    del promised["tables"], promised["web"]
-    lines = shape.broken(promised, offered)
-    if lines:
-        pytest.fail("\n".join(["broken since the release:", *lines]), pytrace=False)
+    routes = promised.pop("tables")["routes"]
+    del promised["web"]
+    assert_permitted(shape.broken(promised, offered), routes)
 
 
 def test_every_current_route_message_and_tool_works_on_real_nodes(offered: shape.Offer) -> None:
@@ -54,7 +75,7 @@ def test_every_current_route_message_and_tool_works_on_real_nodes(offered: shape
 
 @pytest.mark.extended("needs Node.js")
 def test_the_web_client_exports_all_that_was_released(promised: shape.Offer) -> None:
-    assert shape.broken(promised["web"], exports.web()) == []
+    assert_permitted(shape.broken(promised["web"], exports.web()), [])
 
 
 def test_every_released_route_message_and_tool_is_promised(promised: shape.Offer) -> None:
@@ -64,9 +85,8 @@ def test_every_released_route_message_and_tool_is_promised(promised: shape.Offer
 
 
 def test_the_tables_are_those_of_the_latest_release(promised: shape.Offer) -> None:
-    commit = RELEASES[-1].commit
-    if not shutil.which("git") or ended("git", "cat-file", "-e", commit, cwd=ROOT).returncode != 0:
-        pytest.skip("releases are read from the git history, and this tree has none")
+    require_history()
+    commit = PREVIOUS.commit
     paths = run("git", "ls-tree", "-r", "--name-only", commit, cwd=ROOT).splitlines()
     released = tables.take(paths, lambda path: run("git", "show", f"{commit}:{path}", cwd=ROOT))
     assert promised["tables"] == released
@@ -100,10 +120,72 @@ def test_removals_and_changes_are_reported_and_additions_are_not(promised: shape
     del later["routes"]["GET /v1/ice"], received["move"], received["sent"][".to"]
     received["job"][".job"] = "string"
     tools["ask"]["required"] = "new|task|to"
-    assert shape.broken(promised, later) == [
+    assert list(map(str, shape.broken(promised, later))) == [
         "routes > GET /v1/ice: has disappeared",
         "routes > POST /mcp, tools/list > tools > ask > required: was task|to, is new|task|to",
         "websockets > /v1/connect > received > job > .job: was integer, is string",
         "websockets > /v1/connect > received > move: has disappeared",
         "websockets > /v1/connect > received > sent > .to: has disappeared",
     ]
+
+
+# --- Which differences are permitted ---
+
+STEP = "### Upgrade steps\n\n- **Change this.** Replace\n  `{}`.\n"
+OLDER = f"## {PREVIOUS.version} (2027-01-04)\n"
+CLIENT = "python > aurora_p2p > AuroraP2PClient > members"
+
+
+def violations(promised: shape.Offer, where: str, changelog: str) -> list[str]:
+    """Removes a promise and the fields or series below it. `PATH = VALUE` changes it instead."""
+    place, _, value = where.partition(" = ")
+    *owners, key = place.split(" > ")
+    routes = promised["tables"]["routes"]
+    before = {owners[0]: {**promised, **promised["web"]}[owners[0]]}
+    later = copy.deepcopy(before)
+    owner = functools.reduce(dict.__getitem__, owners, later)
+    for name in [key, *(name for name in owner if name.startswith((f"{key}[]", f"{key}{{")))]:
+        del owner[name]
+    if value:
+        owner[key] = value
+        owner.pop("body", None)  # of a response with another status
+    steps = upgrade_steps.parse(changelog)
+    return permitted.violations(shape.broken(before, later), routes, steps, released_manual)
+
+
+@pytest.mark.parametrize("where, name, similar", [
+    ("aurora-node > options > --ttl", "aurora-node --ttl 5", "--ttl-max"),
+    ("aurora-node > options > --access = write", "--access=open", "access"),
+    ("aurora > commands > run", "aurora run", "aurora run --port"),
+    ("aurora > calls > why nobody > exit status = 0", "aurora why", "exit status"),
+    ("metrics > aurora_members", "aurora_members", "aurora_members_total"),
+    ('metrics > aurora_members{state="dead"}', 'aurora_members{state="dead"}', "state"),
+    ("routes > DELETE /v1/members/n1", "DELETE /v1/members/{name}", "/v1/members"),
+    ("routes > GET /ready?once > status = 400", "?once", "status"),
+    ("answers > GET /discover > body > .peers", "peers", "aurora peers"),
+    ("answers > GET /prod/health", "/prod/health", "/health"),
+    ("websockets > /peerjs > sent > HEARTBEAT", "HEARTBEAT", "heartbeat"),
+    ("log > events > member.dead > level = debug", "member.dead", "level"),
+    (f"{CLIENT} > discover", "client.discover()", "AuroraP2PClient"),
+    ("aurora.d.ts > Room > members", "Room.members", "Room"),
+    ("package.json > ./aurora_wasm_client.js", "aurora_wasm_client.js", "aurora.js"),
+])  # fmt: skip
+def test_documented_name_may_differ_only_with_its_upgrade_step(
+    promised: shape.Offer, where: str, name: str, similar: str
+) -> None:
+    assert violations(promised, where, STEP.format(name) + OLDER) == []
+    (line,) = violations(promised, where, STEP.format(similar) + OLDER)
+    assert line.startswith(where.partition(" = ")[0])
+
+
+@pytest.mark.parametrize("changelog", [
+    OLDER + STEP, STEP.replace("`", "") + OLDER, STEP.replace("Upgrade steps", "Fixes") + OLDER,
+    f"### Upgrade steps\n\n### Fixes\n\n- `{{}}`\n{OLDER}",
+], ids=["older release", "no backticks", "other section", "next section"])  # fmt: skip
+def test_only_a_new_upgrade_step_counts(promised: shape.Offer, changelog: str) -> None:
+    assert violations(promised, "aurora-node > options > --ttl", changelog.format("--ttl"))
+
+
+def test_undocumented_name_needs_no_upgrade_step(promised: shape.Offer) -> None:
+    promised["aurora-node"]["options"]["--never-documented"] = ""
+    assert violations(promised, "aurora-node > options > --never-documented", OLDER) == []
