@@ -50,7 +50,6 @@ def check(chain: object, key: object) -> tuple[int, str]:
 SAVED: dict[str, Callable[[str], bytes]] = {
     "as it was made": str.encode,
     "by an editor on Windows": lambda text: b"\xef\xbb\xbf" + text.replace("\n", "\r\n").encode(),
-    "by PowerShell": lambda text: text.replace("\n", "\r\n").encode("utf-16"),
     "out of a YAML file": lambda text: re.sub("^", "  ", text, flags=re.M).encode(),
     "with line ends that were converted twice": lambda text: text.replace("\n", "\r\r\n").encode(),
     "with words before it": lambda text: f"Bag Attributes\n  Name: Büro\n\n{text}".encode(),

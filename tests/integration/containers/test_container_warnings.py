@@ -134,6 +134,7 @@ def test_only_another_host_with_a_reader_lists_broken_routes(cluster: Cluster, h
     expected["n1-idle"] = "routes-refused"
     wait_warnings(proxy, expected)
     assert warnings(own) == {}
+    assert all(name.startswith("n1-") for name in proxy.peers()), "the report is not listed"
     assert proxy.metric("aurora_containers_without_routes") == 7
     assert proxy.metric("aurora_containers_missing_middleware") == 4
     problems = proxy.get("/v1/problems?for=0")

@@ -50,7 +50,7 @@ def test_only_permanent_hosts_and_lost_instances_are_problems(cluster: Cluster) 
 @pytest.mark.extended("needs Prometheus")
 @pytest.mark.parametrize("state", ["dead", "left"])
 def test_alerts_count_only_permanent_members(tmp_path: pathlib.Path, state: str) -> None:
-    series = [("scaled", "members", 2), ("scaled", "permanent_members", 0), ("old", "members", 1),
+    series = [("scaled", "members", 2), ("scaled", "permanent_members", 0),
               ("failed", "members", 2), ("failed", "permanent_members", 1)]
     (tmp_path / "test.yml").write_text(json.dumps({
         "rule_files": [str(RULES / "*.yml")],
@@ -61,8 +61,7 @@ def test_alerts_count_only_permanent_members(tmp_path: pathlib.Path, state: str)
             "promql_expr_test": [{
                 "expr": 'count by (job) (ALERTS{alertstate="firing"})',
                 "eval_time": "6m",
-                "exp_samples": [{"labels": f'{{job="{job}"}}', "value": 1}
-                                for job in ("old", "failed")],
+                "exp_samples": [{"labels": '{job="failed"}', "value": 1}],
             }],
         }],
     }))

@@ -50,7 +50,7 @@ def test_alerts_and_dashboard_ask_for_metrics_that_there_are(cluster, tmp_path):
     node.session.verify = str(authority.file)
     node.session.trust_env = False
     metrics = node.get("/metrics").text
-    done = ended("promtool", "check", "metrics", input=node.get("/metrics?deprecated=no").text)
+    done = ended("promtool", "check", "metrics", input=metrics)
     assert (done.returncode, done.stdout, done.stderr) == (0, "", "")
     panels = json.loads(DASHBOARD.read_text(encoding="utf-8"))["panels"]
     asked = [target["expr"] for panel in panels for target in panel["targets"]]

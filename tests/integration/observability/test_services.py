@@ -49,7 +49,7 @@ def test_every_interface_agrees_with_the_list_of_peers(cluster):
     assert expected == {(row[0], kind): int(cell) for row in rows
                         for kind, cell in zip(CLASSES, row[2:]) if cell != "0"}  # fmt: skip
 
-    metrics = other.get("/metrics?deprecated=no").text
+    metrics = other.get("/metrics").text
     assert ended("promtool", "check", "metrics", input=metrics).returncode == 0
     series = re.findall(r'aurora_service_peers{archetype=(".*"),health="(\w+)"} (\d+)', metrics)
     assert expected == {(json.loads(name), kind): int(value)

@@ -22,7 +22,7 @@ tests:
       - {series: 'aurora_service_missing_peers{instance="a",archetype="minority"}', values: '1x10'}
       - {series: 'aurora_service_missing_peers{instance="b",archetype="minority"}', values: '0x10'}
       - {series: 'aurora_service_missing_peers{instance="c",archetype="minority"}', values: '0x10'}
-      - {series: 'aurora_members{instance="a",state="left"}', values: '1x9 0'}
+      - {series: 'aurora_permanent_members{instance="a",state="left"}', values: '1x9 0'}
     promql_expr_test:
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 4m, exp_samples: []}
       - expr: count without (alertstate) (ALERTS{alertstate="firing"})

@@ -68,7 +68,7 @@ tests:
     input_series:
       - {series: 'up{job="aurora",instance="a"}', values: '1x9 0x20'}
       - {series: 'up{job="aurora",instance="b"}', values: '1x30'}
-      - {series: 'aurora_members{job="aurora",instance="b",state="dead"}', values: '0x20 2x10'}
+      - {series: 'aurora_permanent_members{job="aurora",instance="b",state="dead"}', values: '0x20 2x10'}
       - {series: 'aurora_converged{job="aurora",instance="b"}', values: '1 0 1 1 1 1 0x30'}
       - {series: 'aurora_store_errors_total{job="aurora",instance="b"}', values: '7x4 8x5 68+60x5 368x20'}
       - {series: 'aurora_logs{job="aurora",instance="b",state="diverged"}', values: '0x15 1x15'}
