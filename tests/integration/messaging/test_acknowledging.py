@@ -336,7 +336,8 @@ class Forgetful:
                 if said["type"] in answers:
                     # Without the lease, the web client would reject the response and reconnect.
                     lease = {"peer_id": "kai", "lease_token": said.get("lease_token", "token"),
-                             "ttl_seconds": 300, "ttl_expires": "2100-01-01T00:00:00"}
+                             "ttl_seconds": 300, "ttl_expires": "2100-01-01T00:00:00",
+                             "call_reports": True}
                     await connection.send(json.dumps({"type": answers[said["type"]], **lease}))
                 if said["type"] == "confirm":
                     self.confirmed.append(said["message"])

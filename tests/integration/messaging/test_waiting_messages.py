@@ -191,7 +191,8 @@ class Repeating:
         async for text in connection:
             said = json.loads(text)["type"]
             if said in answers:
-                await connection.send(json.dumps({"type": answers[said], "ttl_expires": ""}))
+                response = {"type": answers[said], "ttl_expires": "", "call_reports": True}
+                await connection.send(json.dumps(response))
             if said == "register":
                 for number in (1, 2, 1, 2, 3):
                     message = {"message": f"m{number}", "from": "mia", "data": number}

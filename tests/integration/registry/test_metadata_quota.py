@@ -2,6 +2,7 @@
 """One client that fills the quota for large metadata shows, and does not lock out the others."""
 
 import itertools
+import signal
 
 import pytest
 
@@ -13,7 +14,9 @@ pytestmark = [pytest.mark.extended("registers 48 MiB"),
 
 def test_full_quota_has_a_metric_a_warning_and_a_reserve(cluster, tmp_path):
     keys = secret_file(tmp_path / "keys", aurora("key", "new"))
-    node = cluster.add("node", ["--key-file", keys, "--access=write"])
+    config = tmp_path / "node.conf"
+    config.touch()
+    node = cluster.add("node", ["--key-file", keys, "--access=write", "--config", str(config)])
     node.wait_converged()
     web, db = (aurora("--data", node.data, "token", "new", "--can=register").strip() for _ in "ab")
     numbers = itertools.count()
@@ -34,3 +37,8 @@ def test_full_quota_has_a_metric_a_warning_and_a_reserve(cluster, tmp_path):
     wait_until(lambda: node.metric("aurora_large_metadata_bytes") > 0.999 * limit, 5, "the metric")
     assert len(node.said("metadata.quota")) == 1
     assert fill(db) * 8192 == pytest.approx(limit / 40, rel=0.05)  # half of the reserve
+
+    config.write_text(f"service = web 127.0.0.1:1 id=static check=none meta.a={'x' * 600}\n")
+    node.process.send_signal(signal.SIGHUP)
+    wait_until(lambda: node.said("service.too_large"), 30, "the warning about the static service")
+    assert node.get("/v1/peers/static").status_code == 404
