@@ -244,6 +244,8 @@ DIRECT_MESSAGES = {"test_connect", "test_direct_order", "test_groups", "test_lar
                    "test_mailbox_guards", "test_messages"}  # fmt: skip
 # A public site serves applications of other libraries, so their recipes run in CI too.
 RUN_IN_CI = DIRECT_MESSAGES | {"test_recipes"}
+# These are quick, and cover what scripts rely on.
+RUN_IN_CI |= {"test_job_queries", "test_mcp_paging"}
 
 
 def pytest_ignore_collect(collection_path, config):

@@ -48,12 +48,6 @@ TESTED = (PREVIOUS, TOO_OLD)
 buildable: Sequence[Release] = RELEASES
 
 
-def rolling_steps(old: Release) -> List[Release]:
-    """Returns the releases that a cluster of `old` goes through in an upgrade test. A rollback is
-    supported only to the previous release."""
-    return [TODAY, old] if old == PREVIOUS else [TODAY]
-
-
 def run(words: List[str], folder: pathlib.Path, when_not: str, **more: str) -> None:
     done = subprocess.run(
         words, cwd=folder, env={**os.environ, **more}, capture_output=True, text=True

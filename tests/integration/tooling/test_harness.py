@@ -11,20 +11,20 @@ import sys
 import pytest
 
 from harness import Cluster, Node, wait_until
-from releases import RELEASES, TODAY, program
-
-OLDEST = pytest.param(RELEASES[0], marks=pytest.mark.extended("builds an older release"))
+from releases import RELEASES, program
 
 
-@pytest.mark.parametrize("release", [TODAY, OLDEST], ids=lambda release: release.version)
-def test_clusters_do_not_merge_when_a_port_is_reused(cluster, tmp_path_factory, release):
+def test_release_that_ci_does_not_build_is_refused():
+    with pytest.raises(pytest.fail.Exception, match="use PREVIOUS"):
+        program(RELEASES[0])
+
+
+def test_clusters_do_not_merge_when_a_port_is_reused(cluster, tmp_path_factory):
     """A node keeps contacting its seed's address after the seed has died."""
-    cluster.program = program(release)
     cluster.options += ["--probe-interval", "0.1", "--suspicion-min", "0.5"]
     cluster.options += ["--rejoin-interval", "0.1"]
     seed, survivor = cluster.start(2)
     with contextlib.closing(Cluster(tmp_path_factory.mktemp("other"))) as other:
-        other.program = cluster.program
         seed.freeze()  # it keeps its port until the stranger needs it
         wait_until(lambda: survivor.members()[seed.name] == "dead", 30, "the seed is dead")
         seed.kill()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Released clients match the beginning of some error messages, so these must never be reworded."""
+"""The previous release's clients match the beginning of these messages, so they must not change."""
 
 from __future__ import annotations
 

@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The rollback notes name every command and option that the previous release lacks."""
+"""The changelog names every command and option that must be removed before a rollback."""
 
 import re
 
 import pytest
 
 from harness import run
-from releases import RELEASES, ROOT, TODAY, Release, program
+from releases import PREVIOUS, ROOT, TODAY, Release, program
 
-pytestmark = pytest.mark.extended("needs earlier releases")
+pytestmark = pytest.mark.extended("builds the previous release")
 
 
 def options(release: Release) -> dict[str, set[str]]:
@@ -21,15 +21,10 @@ def options(release: Release) -> dict[str, set[str]]:
     return {name: set(re.findall(r"^  (--[a-z-]+)", text, re.M)) for name, text in texts.items()}
 
 
-@pytest.mark.parametrize("old, new", [RELEASES[-2:], (RELEASES[-1], TODAY)],
-                         ids=["released", "today"])  # fmt: skip
-def test_notes_name_what_the_previous_release_lacks(old: Release, new: Release) -> None:
-    page = (ROOT / "docs/reference/compatibility.md").read_text(encoding="utf-8")
-    rows = dict(re.findall(rf"^\| {old.version} \| `(aurora[^`]*)` \| (.*)",
-                           page.split("## Rolling back\n")[1].split("\n## ")[0], re.M))  # fmt: skip
-    before, unnamed = options(old), []
-    for name, defined in options(new).items():
-        added = [f"`{option}`" for option in defined - before.get(name, set())]
-        unnamed += [(name, words) for words in (added if name in before else ["whole command"])
-                    if words not in rows.get(name, "")]  # fmt: skip
-    assert not unnamed
+def test_changelog_names_what_the_previous_release_lacks() -> None:
+    changes = (ROOT / "CHANGES.md").read_text(encoding="utf-8").split(f"## {PREVIOUS.version} ")[0]
+    code = " | ".join(re.findall(r"`([^`]+)`", changes))
+    before = options(PREVIOUS)
+    added = {new for name, defined in options(TODAY).items()
+             for new in (defined - before[name] if name in before else [name])}  # fmt: skip
+    assert not {name for name in added if not re.search(rf"{name}(?![\w-])", code)}

@@ -13,12 +13,12 @@ from typing import List, Sequence
 import pytest
 
 from clients import NEWS_MAX_S, Client, at_work
-from harness import BUILD, NODE, Cluster, Node, TimedOut, aurora, ended, secret_file, wait_until
-from releases import RELEASES, TODAY, Release, program, rolling_steps
+from harness import Cluster, Node, TimedOut, secret_file, wait_until
+from releases import PREVIOUS, TODAY, program
 from test_asking import ask, serving
 from test_connect import connect
 
-pytestmark = pytest.mark.extended("builds older releases", minutes=5)
+pytestmark = pytest.mark.extended("builds the previous release", minutes=1)
 
 # Dropped packets of these kinds show that the versions do not understand each other.
 REFUSALS = re.compile(r'(?:malformed|bad_signature|forged|version|conflict)"\} [^0].*')
@@ -67,23 +67,20 @@ def all_is_right(cluster: Cluster, clients: Sequence[Client], where: str) -> Non
         pytest.fail("\n".join([f"{where}:", *lines]), pytrace=False)
 
 
-@pytest.mark.parametrize("old", RELEASES, ids=lambda release: release.version)
 def test_nodes_are_replaced_one_by_one_and_nothing_is_lost(
-    cluster: Cluster, tmp_path: pathlib.Path, old: Release
+    cluster: Cluster, tmp_path: pathlib.Path
 ) -> None:
-    """Upgrades all nodes. For the previous release, also rolls back and upgrades one again."""
+    """Upgrades all nodes, rolls them back, and upgrades one again."""
     key = secret_file(tmp_path / "key", "5e" * 32 + "\n")
     cluster.options += ["--key-file", key, "--log-format", "json"]
-    cluster.program = program(old)
+    cluster.program = program(PREVIOUS)
     nodes = cluster.start(3)
     clients = [Client(f"client-{number}", nodes) for number in range(3)]
     with at_work(clients):
         pass
-    all_is_right(cluster, clients, f"{old.version} everywhere")
-    steps = [(node, release) for release in rolling_steps(old) for node in nodes]
-    if old == RELEASES[-1]:
-        steps.append((nodes[0], TODAY))
-    for node, release in steps:
+    all_is_right(cluster, clients, f"{PREVIOUS.version} everywhere")
+    steps = [(node, release) for release in (TODAY, PREVIOUS) for node in nodes]
+    for node, release in [*steps, (nodes[0], TODAY)]:
         with at_work(clients):
             node.replace(program(release))
         all_is_right(cluster, clients, f"after {node.name} became {release.version}")
@@ -92,57 +89,33 @@ def test_nodes_are_replaced_one_by_one_and_nothing_is_lost(
         assert all(client.renew(peer) for peer in client.there()), "each lease is known, and token"
 
 
-@pytest.mark.release_check("builds an intermediate release")
-def test_older_nodes_believe_why_a_killed_one_is_accused(cluster: Cluster) -> None:
-    """Newer nodes add to an accusation that the victim's host refuses packets. 1.1.0 ignores that,
-    and takes longer to declare the death."""
-    cluster.program = program(RELEASES[1])
-    cluster.start(2)
-    cluster.program = NODE
-    for number in range(3):
-        victim = cluster.add(f"new{number}")
-    cluster.wait_all_alive()
-    victim.kill()
-    for node in cluster.running():
-        wait_until(lambda node=node: node.members()[victim.name] == "dead", 15, "dead there, too")
-        assert not REFUSALS.findall(node.get("/metrics").text)
-
-
-@pytest.mark.release_check("builds an intermediate release")
-def test_a_full_disk_is_told_to_all_and_older_nodes_skip_that(cluster: Cluster) -> None:
+def test_nodes_of_both_releases_report_a_full_disk(cluster: Cluster) -> None:
     """A directory blocks the file that the node wants to write, which has the effect of a full
     disk."""
-    for release in (*RELEASES[1:3], TODAY):
-        cluster.program = program(release)
-        cluster.add(f"at-{release.version}")
-    full = cluster.add("full").wait_converged()
+    *others, full = cluster.start(3)
+    others[0].replace(program(PREVIOUS))
     full.stop()
     in_the_way = full.data / "snapshot.tmp"
     in_the_way.mkdir()
-    full.start(seeds=cluster.nodes[:1])
-    *older, today = cluster.nodes[:3]
+    full.start(seeds=others)
 
-    def storage() -> List[str]:
-        members = today.get("/v1/members").json()["members"]
+    def failing(node: Node) -> List[str]:
+        members = node.get("/v1/members").json()["members"]
         return [member["name"] for member in members if member["storage"] == "failing"]
 
-    wait_until(lambda: storage() == ["full"], 15, "another node says that its disk is full")
+    wait_until(lambda: all(failing(node) == [full.name] for node in others), 15, "it is reported")
     in_the_way.rmdir()
-    wait_until(lambda: storage() == [], 15, "and that there is room again")
-    for node in older:
-        assert full.register(f"by-{node.name}").status_code == 200
-        wait_until(lambda node=node: f"by-{node.name}" in node.peers(), NEWS_MAX_S, "its peers")
-        assert set(node.members().values()) == {"alive"}
+    wait_until(lambda: not any(map(failing, others)), 15, "there is room again")
+    assert full.register("late").status_code == 200
+    for node in others:
+        wait_until(lambda node=node: "late" in node.peers(), NEWS_MAX_S, "its peer is listed")
         assert not REFUSALS.findall(node.get("/metrics").text)
 
 
-@pytest.mark.parametrize("old", RELEASES[2:], ids=lambda release: release.version)
-async def test_peers_at_nodes_of_the_last_release_get_large_messages_and_jobs(
-    cluster: Cluster, old: Release
-) -> None:
-    """Tests both directions: nodes of an older release and of today are senders and receivers."""
+async def test_large_messages_and_jobs_reach_the_previous_release(cluster: Cluster) -> None:
+    """Tests both directions: nodes of that release and of today are senders and receivers."""
     nodes = cluster.start(2)
-    nodes[1].replace(program(old))
+    nodes[1].replace(program(PREVIOUS))
     cluster.wait_all_alive()
     clients = [await connect(node, max_size=None) for node in nodes]
     for client in clients:
@@ -156,26 +129,3 @@ async def test_peers_at_nodes_of_the_last_release_get_large_messages_and_jobs(
             wait_until(lambda: there.name in here.peers(), 10, "the other node knows the peer")
             given = b"c" * MESSAGE_MAX
             assert ask(here, there.name, given=given)[0] == given
-
-
-@pytest.mark.release_check("builds an intermediate release")
-def test_status_names_an_older_member_until_it_has_left_or_is_forgotten(cluster: Cluster) -> None:
-    cluster.options += ["--probe-interval", "0.2", "--suspicion-min", "0.5"]
-    new, old = cluster.start(2)
-    assert new.status()["outdated"] is None
-    old.replace(program(RELEASES[5]))
-    wait_until(lambda: new.status()["outdated"], 10, "the older member suspends the guarantees")
-    assert new.status()["outdated"]["name"] == old.name
-    for words in (["status"], ["members"], ["members", "--all"]):
-        done = ended(BUILD / "aurora", *words, "--node", new.url(""))
-        assert new.status()["outdated"]["text"] in done.stdout + done.stderr
-    old.stop()
-    wait_until(lambda: new.metric("aurora_guarantees_suspended") == 0, 10, "it has left")
-
-    old.start([new])
-    cluster.wait_all_alive()
-    old.kill()
-    wait_until(lambda: "aurora forget" in new.status()["outdated"]["text"], 15, "it is dead")
-    assert new.metric("aurora_guarantees_suspended") == 1
-    aurora("forget", new.status()["outdated"]["text"].split()[-1], "--data", new.data)
-    wait_until(lambda: new.status()["outdated"] is None, 10, "it is forgotten")
