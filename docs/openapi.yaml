@@ -814,7 +814,7 @@ paths:
         "401": {$ref: "#/components/responses/TokenNeeded"}
         "404": {$ref: "#/components/responses/NotFound"}
         default:
-          description: "501: the node's release is too old; 502: its report is too large or invalid; 503: it is unreachable; 504: no response within 4 s"
+          description: "502: its report is too large or invalid; 503: it is unreachable; 504: no response within 4 s"
           content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
   /v1/accept:
     post:
@@ -1422,11 +1422,6 @@ paths:
       tags: [operation]
       summary: Get Prometheus metrics
       x-right: read
-      parameters:
-        - name: deprecated
-          in: query
-          description: Omits the deprecated metric names of earlier releases
-          schema: {type: string, enum: ["no"]}
       responses: {"200": {description:
           "The metrics, in Prometheus text format 0.0.4", content: {text/plain: {schema: {type: string}}}}}
   /:
@@ -1995,7 +1990,7 @@ components:
     Outdated:
       type: object
       nullable: true
-      description: A member whose older release suspends the consistency guarantees, or null if there is none
+      description: A running node whose release is too old to join this one, or null if there is none
       properties:
         name: {type: string}
         text: {type: string, description: What to do about it}
