@@ -30,5 +30,5 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # earlier releases are built from the history
+          fetch-depth: 0 # the previous release is built from the history
       - run: .ci/run ${{ matrix.job }}

@@ -23,5 +23,5 @@ def read(root: pathlib.Path) -> set[str]:
 
 
 def name_of(pytest_id: str) -> str:
-    """An entry covers all parameters of a test, and any folder, because older releases differ."""
+    """An entry covers all parameters of a test, in any folder."""
     return pytest_id.partition("[")[0].rpartition("/")[2]

@@ -1,50 +1,77 @@
 # SPDX-License-Identifier: Apache-2.0
-"""tests/compatibility/run selects the tests of a release that have changed, and fails for every
-difference that is neither permitted nor flaky."""
+"""tests/compatibility/run fails if an example of the previous release breaks, unless an exception
+quotes its upgrade step. The release here is a small one, whose product is a shell script."""
 
 from __future__ import annotations
 
 import argparse
 import os
 import pathlib
-import re
 import runpy
+import shutil
 from typing import Any
 
 import pytest
 
-from releases import RELEASES, ROOT, Release
+from harness import run
+from releases import PREVIOUS, ROOT, unpack
 
-pytestmark = pytest.mark.extended("needs root")
+pytestmark = [pytest.mark.extended("needs root"),
+              pytest.mark.skipif(os.geteuid() != 0, reason="needs root")]  # fmt: skip
 
-TESTS = """
-import os, pathlib, socket
+GUIDE, TEST = "docs/start/guide.md", "tests/integration/docs/test_guide.py"
+RELEASE = {
+    "version.h": '#define AURORA_VERSION "9.9.9"\n',
+    "greet": 'test "$1" = --loud && echo HELLO 9.9.9\n',
+    GUIDE: f"Run this:\n\n```sh\nsh greet --loud\n```\n\n```text\nHELLO {PREVIOUS.version}\n```\n",
+    TEST: f"""
+import os, pathlib, socket, subprocess
+
+def test_example():
+    _, command, _, shown, _ = pathlib.Path("{GUIDE}").read_text().split("```")
+    assert subprocess.getoutput(command[3:]) == shown[5:].strip()
 
 def test_is_isolated():
     assert not any(os.access(path, os.W_OK) for path in ("/etc", "/usr/local/bin", "/var/lib"))
     assert [name for _, name in socket.if_nameindex()] == ["lo"]
+""",
+}
+STEPS = ["**Replace `--loud` with `--shout`.** It was misleading."]
+EXCEPTION = "examples test_guide.py::test_example\n    step: `--loud` with `--shout`.** It\n"
+EDIT = f"    in {GUIDE}\n    - --loud\n    + --shout\n"
 
-def test_flaky():
-    had_run = pathlib.Path("has-run").exists()
-    pathlib.Path("has-run").touch()
-    assert had_run
 
-def test_differs():
-    assert False
+class Project:
+    """A release and a working tree, which start out equal."""
 
-def test_differs_too():
-    assert False
-"""
-HANGING_TESTS = """
-import pytest, threading
+    def __init__(self, runner: Any, folder: pathlib.Path) -> None:
+        self.runner, self.old, self.today = runner, folder / "old", folder / "today"
+        for name, text in RELEASE.items():
+            (self.old / name).parent.mkdir(parents=True, exist_ok=True)
+            (self.old / name).write_text(text)
+        shutil.copytree(self.old, self.today)
+        run("git", "init", "--quiet", self.today)
 
-def test_hangs():
-    threading.Event().wait()
+    def edit(self, name: str, old: str, new: str) -> None:
+        text = (self.today / name).read_text()
+        assert old in text
+        (self.today / name).write_text(text.replace(old, new))
 
-@pytest.mark.timeout(0)
-def test_next():
-    pass
-"""
+    def rename_option(self) -> None:
+        for name in ("greet", GUIDE):
+            self.edit(name, "--loud", "--shout")
+
+    def choose(self, exceptions: str = "", wants_all: bool = False) -> Any:
+        entries = self.runner["exceptions"].parse(exceptions, STEPS)
+        arguments = argparse.Namespace(names=["examples"], all=wants_all, k=None)
+        return self.runner["choose"](self.old, arguments, entries), entries
+
+    def is_due(self, wants_all: bool = False) -> bool:
+        (suite,), _ = self.choose(wants_all=wants_all)
+        return bool(suite.due)
+
+    def status(self, exceptions: str = "") -> int:
+        return int(self.runner["run_all"](self.old, *self.choose(exceptions)))
 
 
 @pytest.fixture(scope="module")
@@ -53,310 +80,125 @@ def runner() -> Any:
     return runpy.run_path(str(ROOT / "tests/compatibility/run"))["main"].__globals__
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
-def test_only_a_lasting_difference_without_an_entry_fails(
-    runner: Any, monkeypatch: pytest.MonkeyPatch, tmp_path: pathlib.Path
-) -> None:
-    def prepare(_suite: object, _selection: object, tree: pathlib.Path) -> None:
-        (tree / "tests").mkdir(parents=True)
-        (tree / "tests/test_old.py").write_text(TESTS)
-
-    monkeypatch.setitem(runner, "prepare", prepare)
-    permitted = ["test_old.py::test_differs", "test_old.py::test_is_isolated",
-                 "test_old.py::test_not_selected"]  # fmt: skip
-    selection = runner["Selection"](["tests/test_old.py"])
-    arguments = argparse.Namespace(options=[])
-    outcomes = runner["run_suite"](runner["suites"]()[0], selection, permitted, tmp_path, arguments)
-    runner["retry"](tmp_path, outcomes, {"test_old.py::test_differs_too"})
-    assert "flaky" not in outcomes.values()
-    runner["retry"](tmp_path, outcomes, {"test_old.py::test_flaky"})
-    assert sorted(runner["summarize"]("old", outcomes, permitted)) == [
-        "failed: old tests/test_old.py::test_differs_too",
-        "flaky: old tests/test_old.py::test_flaky",
-        "no longer differs: old test_old.py::test_is_isolated",
-    ]
-    assert runner["totals"](outcomes) == "1 passed, 1 failed, 1 flaky, 1 permitted, 0 skipped"
-
-
-@pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
-def test_old_test_that_hangs_fails_without_ending_its_suite(
-    runner: Any, monkeypatch: pytest.MonkeyPatch, tmp_path: pathlib.Path
-) -> None:
-    (tmp_path / "tree").mkdir()
-    (tmp_path / "tree/test_old.py").write_text(HANGING_TESTS)
-    monkeypatch.setitem(runner, "TEST_TIMEOUT_S", 0.5)
-    monkeypatch.setitem(runner, "PYTEST_TIMEOUT_S", 60)
-    outcomes = runner["pytest"](tmp_path, ["-n", "1", "test_old.py"])
-    assert outcomes == {"test_old.py::test_hangs": "failed", "test_old.py::test_next": "passed"}
-
-
-def test_correction_changes_only_its_own_assertion(runner: Any) -> None:
-    differences = runner["differences"]
-    heading = "tests-1 test_old.py::test_differs corrected: it was false"
-    with pytest.raises(SystemExit, match="its correction"):
-        differences.parse(heading, ["tests-1"], "1")
-    [entry] = differences.parse(f"{heading}\n    - False\n    + True\n", ["tests-1"], "1")
-    edited = differences.apply(entry, TESTS, must_match=True)
-    assert edited == TESTS.replace("False", "True", 1)
-    assert differences.apply(entry, edited, must_match=False) == edited
-    with pytest.raises(SystemExit, match="exactly once"):
-        differences.apply(entry, edited, must_match=True)
-
-
-# --- Whole suites and repaired tests ---
-
-
 @pytest.fixture
-def select(runner: Any, monkeypatch: pytest.MonkeyPatch, tmp_path: pathlib.Path) -> Any:
-    """Returns a function that lists the selected tests of the last three releases, oldest first.
-    Each release has another `test_timed`, and the working tree lacks `test_removed`."""
-
-    def python_tests(release: Any) -> Any:
-        text = f"def test_same(): pass\ndef test_timed(): wait('{release.version}')\n"
-        if release != runner["TODAY"]:
-            text += "def test_removed(): check()\n"
-        return runner["changes"].Suite({"t/test_cli.py": text}).tests
-
-    def names(entries: str = "", wants_all: bool = False, kind: str = "tests") -> list[str]:
-        (tmp_path / "differences.txt").write_text(entries)
-        suites = [runner["Suite"](kind, release) for release in RELEASES[-3:]]
-        chosen = [runner["select"](one, runner["permitted_in"](one), wants_all) for one in suites]
-        return [" ".join(sorted(test.rpartition("_")[2] for test in one.tests)) for one in chosen]
-
-    monkeypatch.setitem(runner, "HERE", tmp_path)
-    monkeypatch.setitem(runner, "python_tests", python_tests)
-    monkeypatch.setitem(runner, "sources", lambda *_: {})
-    monkeypatch.setitem(runner, "has_changed", lambda *_: True)
-    return names
+def project(runner: Any, monkeypatch: pytest.MonkeyPatch, tmp_path: pathlib.Path) -> Project:
+    made = Project(runner, tmp_path)
+    monkeypatch.setitem(runner, "ROOT", made.today)
+    monkeypatch.setitem(runner, "BUILD", made.today / "build")
+    tables = {"CLIENTS": "", "GUIDES": {GUIDE: "docs/test_guide.py"}, "ADAPTATIONS": []}
+    for name, table in tables.items():
+        monkeypatch.setattr(runner["suites"], name, table)
+    return made
 
 
-def repaired(name: str, release: Release = RELEASES[-1], kind: str = "tests") -> str:
-    return f"{kind}-{release.version} test_cli.py::test_{name} repaired: it needed a fast machine"
+# --- Selecting examples ---
 
 
-def test_only_the_latest_releases_programs_run_whole_suites(select: Any) -> None:
-    assert select() == select(wants_all=True) == ["timed", "timed", "removed timed"]
-    assert select(wants_all=True, kind="nodes") == ["", "", "removed same timed"]
-
-
-@pytest.mark.parametrize("kind", ["clients", "nodes"])
-def test_whole_suite_runs_although_no_client_has_changed(select, runner, monkeypatch, kind) -> None:
-    monkeypatch.setitem(runner, "has_changed", lambda *_: False)
-    assert select(kind=kind) == ["", "", ""]
-    assert select(wants_all=True, kind=kind) == ["", "", "removed same timed"]
-
-
-def test_exempt_test_runs_only_in_the_release_check(select: Any) -> None:
-    entry = f"tests-{RELEASES[-1].version} test_cli.py::test_timed reworded: another message"
-    assert select(entry) == ["", "", "removed"]
-    assert select(entry, wants_all=True) == ["", "", "removed timed"]
-
-
-def test_clients_of_the_last_two_releases_run_by_default(select: Any) -> None:
-    assert select(kind="clients") == ["", "removed same timed", "removed same timed"]
-
-
-def test_repaired_test_replaces_its_earlier_versions(select: Any) -> None:
-    assert select(repaired("timed", RELEASES[-2])) == ["", "", "removed timed"]
-    assert select(repaired("timed"), wants_all=True) == ["", "", "removed"]
-
-
-@pytest.mark.parametrize("name", ["removed", "misspelt"])
-def test_repaired_entry_needs_a_replacement(select: Any, name: str) -> None:
-    with pytest.raises(SystemExit, match="no replacement"):
-        select(repaired(name))
-
-
-def test_repaired_test_of_old_clients_is_edited_and_still_runs(select: Any) -> None:
-    entry = repaired("timed", kind="clients")
-    with pytest.raises(SystemExit, match="its repair"):
-        select(entry, kind="clients")
-    assert "timed" in select(f"{entry}\n    - wait\n    + poll", kind="clients")[-1]
-
-
-# --- Selecting Python tests ---
-
-SUITE = {
-    "t/conftest.py": """
-@pytest.fixture
-def node():
-    return harness.Node()
-import harness
-""",
-    "t/support/harness.py": """
-class Node:
-    def get(self): return "GET"
-    def stop(self): return "TERM"
-""",
-    "t/a/helpers.py": "def expected(): return 200",
-    "t/a/peer.mjs": "exit(0)",
-    "t/a/test_a.py": """
-import pytest
-from aurora_p2p import Client
-from helpers import expected
-
-ROOT = HERE.parents[2]
-LIMIT = 5
-CASES = [1, 2]
-CASES.append(3)
-
-def is_small(value):
-    return value < LIMIT
-
-@pytest.fixture
-def peer():
-    return start(ROOT, "a/peer.mjs")
-
-def test_plain(node):
-    assert node.get() == "plain"
-
-def test_helper(node):
-    assert is_small(node.get())
-
-@pytest.mark.parametrize("case", CASES)
-def test_table(case):
-    assert Client(case)
-
-@pytest.mark.usefixtures("peer")
-def test_fixture(node):
-    assert node.stop() == expected()
-""",
-}
-EXTENDED = 'pytest.mark.extended("slow")'
-PLAIN = 'def test_plain(node):\n    assert node.get() == "plain"\n'
-ALL = "fixture helper plain table"
-
-
-def edited(suite: dict[str, str], old: str, new: str) -> dict[str, str]:
-    assert sum(text.count(old) for text in suite.values()) == 1
-    return {path: text.replace(old, new) for path, text in suite.items()}
-
-
-def selected(runner: Any, *later: dict[str, str]) -> str:
-    changes = runner["changes"]
-    later_tests = [test for suite in later for test in changes.Suite(suite).tests]
-    tests = changes.changed(changes.Suite(SUITE).tests, later_tests)
-    return " ".join(sorted(test.name.removeprefix("test_") for test in tests))
-
-
-@pytest.mark.parametrize("old, new", [
-    ("def test_plain(node):", 'def test_plain(node):\n    """Text."""  # more\n'),
-    ("def test_plain(node):", "def test_renamed(\n    node: Node\n) -> None:"),
-    ('== "plain"', "== 'plain', 'a message'"),
-    ("def test_plain", f"@{EXTENDED}\ndef test_plain"),
-    ("LIMIT = 5", f"LIMIT = 5\npytestmark = {EXTENDED}"),
-    ("LIMIT = 5", f"LIMIT = 5\npytestmark = [{EXTENDED}, pytest.mark.uses_addons]"),
-    ("[1, 2]", f"[1, pytest.param(2, marks={EXTENDED})]"),
-    ("LIMIT = 5", "LIMIT = 5\nUNUSED = 1\ndef test_new(): pass"),
-    ("parents[2]", "parents[3]"),
-    ("class Node:", "class Node:\n    def new(self): pass"),
+@pytest.mark.parametrize("name, old, new, is_due", [
+    (GUIDE, "Run this", "Type this", False),
+    (GUIDE, PREVIOUS.version, "9.9.9", False),
+    (GUIDE, "HELLO", "HI", True),
+    (GUIDE, "Run this:", "```sh\nexport NEW_STEP=1\n```", True),
+    (GUIDE, "```", "", True),
+    (TEST, "== shown", "!= shown", True),
 ])  # fmt: skip
-def test_edit_that_cannot_change_a_result_selects_nothing(runner: Any, old: str, new: str) -> None:
-    assert selected(runner, edited(SUITE, old, new)) == ""
-
-
-@pytest.mark.parametrize("old, new, expected", [
-    ('== "plain"', '== "other"', "plain"),
-    (PLAIN, "", "plain"),
-    ("def test_plain", "@pytest.mark.skip\ndef test_plain", "plain"),
-    ("value < LIMIT", "value <= LIMIT", "helper"),
-    ("LIMIT = 5", "LIMIT = 6", "helper"),
-    ("[1, 2]", "[1]", "table"),
-    ("[1, 2]", "[1, pytest.param(2, marks=pytest.mark.xfail)]", "table"),
-    ("CASES.append(3)", "", "table"),
-    ("import Client", "import NewClient as Client", "table"),
-    ("start(ROOT", "spawn(ROOT", "fixture"),
-    ("return 200", "return 503", "fixture"),
-    ("exit(0)", "exit(1)", "fixture"),
-    ("LIMIT = 5", f"LIMIT = 5\npytestmark = [{EXTENDED}, pytest.mark.skip]", ALL),
-    ("LIMIT = 5", "LIMIT = 5\n@pytest.fixture(autouse=True)\ndef patch(): pass", ALL),
-    ("LIMIT = 5", "LIMIT = 5\n@pytest.fixture\ndef node(): pass", "fixture helper plain"),
-])  # fmt: skip
-def test_edit_selects_the_tests_that_depend_on_it(
-    runner: Any, old: str, new: str, expected: str
+def test_example_runs_unless_the_current_suite_has_run_the_same(
+    project: Project, name: str, old: str, new: str, is_due: bool
 ) -> None:
-    assert selected(runner, edited(SUITE, old, new)) == expected
+    project.edit(name, old, new)
+    assert project.is_due() == is_due and project.is_due(wants_all=True)
 
 
-def test_moved_tests_and_helpers_are_unchanged(runner: Any) -> None:
-    assert selected(runner, {**edited(SUITE, PLAIN, ""), "t/b/test_b.py": PLAIN}) == ""
-    moved = edited(SUITE, "from helpers", "from shared")
-    moved["t/support/shared.py"] = moved.pop("t/a/helpers.py")
-    assert selected(runner, moved) == ""
+@pytest.mark.parametrize("name", [GUIDE, TEST])
+def test_example_runs_if_its_page_or_test_is_gone(project: Project, name: str) -> None:
+    (project.today / name).unlink()
+    assert project.is_due()
 
 
-def test_changed_support_code_selects_one_test_that_uses_it(runner: Any) -> None:
-    assert selected(runner, edited(SUITE, '"TERM"', '"KILL"')) == "fixture"
-    assert selected(runner, edited(SUITE, '"GET"', '"HEAD"')) == "plain"
-    assert selected(runner, edited(SUITE, "harness.Node()", "harness.Node(1)")) == "plain"
+def test_guide_without_a_row_is_reported(project: Project) -> None:
+    (project.old / "docs/start/other.md").write_text(RELEASE[GUIDE])
+    with pytest.raises(SystemExit, match="docs/start/other.md"):
+        project.is_due()
 
 
-def test_any_later_suite_can_cover_a_test(runner: Any) -> None:
-    assert selected(runner, edited(SUITE, "= 5", "= 6"), edited(SUITE, PLAIN, "")) == ""
+def test_tables_match_the_previous_release(runner: Any, tmp_path: pathlib.Path) -> None:
+    """CI uses only the rows of changed guides."""
+    if not (ROOT / ".git").exists():
+        pytest.skip("releases are read from the git history, and this tree has none")
+    unpack(PREVIOUS, tmp_path)
+    tests = runner["examples_suite"](tmp_path, [], True).tests
+    for start in runner["suites"].DOWNLOADS:
+        assert any(test.startswith(f"tests/integration/{start}") for test in tests), start
 
 
-# --- Selecting JavaScript tests ---
-
-WEB_SUITE = {"a.test.mjs": """import { test } from 'node:test';
-const LIMIT = 5;
-function isSmall(value) {
-  return value < LIMIT;
-}
-after(() => close());
-
-test('plain', () => {
-  assert.match(get('http://host'), /it's/); // a comment
-});
-testOf('helper', () => isSmall(1));
-for (const each of [
-  1, 2,
-])
-  test(`table ${each}`, () => {});
-"""}  # fmt: skip
+# --- Failures and exceptions ---
 
 
-@pytest.mark.parametrize("old, new, expected", [
-    ("// a comment", "/* it's\nanother one */", ""),
-    ("isSmall(1)", "isSmall(\n  1\n)", ""),
-    ("{ test }", "{ after, test }", ""),
-    ("//host", "//other", "plain"),
-    ("/it's/", "/it is/", "plain"),
-    ("LIMIT = 5", "LIMIT = 6", "helper"),
-    ("testOf('helper', () => isSmall(1));", "", "helper"),
-    ("1, 2,", "1,", "table"),
-    ("close()", "reset()", "plain helper table"),
-])  # fmt: skip
-def test_javascript_file_keeps_only_its_changed_tests(
-    runner: Any, old: str, new: str, expected: str
+def test_compatible_change_passes(project: Project, capsys: Any) -> None:
+    project.edit("greet", 'test "$1" = --loud', "true")
+    project.edit(GUIDE, " --loud", "")
+    assert project.status() == 0
+    assert "\n2 passed, 0 failed, 0 skipped\n" in capsys.readouterr().out
+
+
+def test_break_fails_although_the_current_example_matches(project: Project, capsys: Any) -> None:
+    project.rename_option()
+    assert project.status() == 1
+    assert f"\nfailed: examples {TEST}::test_example\n" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("exception", [EXCEPTION, EXCEPTION + EDIT], ids=["whole test", "edit"])
+def test_exception_passes_only_while_it_is_needed(
+    project: Project, capsys: Any, exception: str
 ) -> None:
-    later = {"moved.test.mjs": edited(WEB_SUITE, old, new)["a.test.mjs"]}
-    text = runner["web_changes"].changed(WEB_SUITE, [later]).get("a.test.mjs", "")
-    assert " ".join(name for name in ("plain", "helper", "table") if name in text) == expected
-    assert not text or text.count("\n") == WEB_SUITE["a.test.mjs"].count("\n")
+    assert project.status(exception) == 1
+    assert "exceptions.txt:1 is stale" in capsys.readouterr().out
+    project.rename_option()
+    assert project.status(exception) == 0
 
 
-def test_every_current_javascript_test_is_recognized(runner: Any) -> None:
-    """The selection has no real parser, so a new way of writing tests could escape it."""
-    web_changes = runner["web_changes"]
-    for path in (ROOT / "tests/web").glob("*.test.mjs"):
-        text = path.read_text(encoding="utf-8")
-        # A wrapper that passes on its `title` is not a test itself.
-        titles = list(re.finditer(r"^ *test\w*\(\s*['\"`](?!\$\{title\})", text, re.M))
-        tests = web_changes.tests_of(text)  # a loop counts as one test, whatever it contains
-        missed = [text.count("\n", 0, title.start()) + 1 for title in titles
-                  if not any(test.start <= title.start() < test.end for test in tests)]
-        assert titles and not missed, f"{path.name}, lines {missed}"
+def test_edit_hides_no_other_break(project: Project) -> None:
+    project.rename_option()
+    project.edit("greet", "HELLO", "HI")
+    assert project.status(EXCEPTION + EDIT) == 1
 
 
-# --- Selecting clients ---
+def test_needed_exception_does_not_cover_a_stale_one(project: Project, capsys: Any) -> None:
+    project.rename_option()
+    needless = f"{EXCEPTION}    in {GUIDE}\n    - Run\n    + Type\n"
+    assert project.status(f"{EXCEPTION}{EDIT}\n{needless}") == 1
+    output = capsys.readouterr().out
+    assert "exceptions.txt:7 is stale" in output and "exceptions.txt:1 " not in output
 
 
-@pytest.mark.parametrize("path, has_changed", [
-    ("clients/web/peer.js", True), ("clients/python/aurora_p2p/client.py", True),
-    ("clients/python/aurora_p2p/version.py", False), ("clients/web/console/page.js", False),
+@pytest.mark.parametrize("old, new, error", [
+    ("It\n", "They\n", "no new upgrade step"),
+    ("`--loud` with ", "", "at least 4 words"),
+    ("    step:", "    reason:", "format"),
+    ("examples ", "guides ", "no suite"),
+    ("test_example", "test_other", "no test"),
+    ("- --loud", "- --quiet", "does not contain"),
+    (GUIDE, "docs/start/other.md", "no file"),
 ])  # fmt: skip
-def test_only_code_of_a_client_makes_it_differ(
-    runner: Any, monkeypatch: pytest.MonkeyPatch, path: str, has_changed: bool
+def test_invalid_exception_is_named(project: Project, old: str, new: str, error: str) -> None:
+    with pytest.raises(SystemExit, match=f"exceptions.txt:1: .*{error}"):
+        project.status((EXCEPTION + EDIT).replace(old, new))
+
+
+@pytest.mark.parametrize("listed, status", [("", 1), ("test_guide.py::test_flaky: timing\n", 0)])
+def test_only_a_listed_test_is_retried(project: Project, listed: str, status: int) -> None:
+    (project.old / TEST).write_text("import os\ndef test_flaky():\n"
+                                    "    assert os.path.exists('ran') or os.mkdir('ran')\n")
+    (project.today / "tests/retried.txt").write_text(listed)
+    assert project.status() == status
+
+
+def test_hanging_test_fails_without_ending_its_suite(
+    project: Project, monkeypatch: pytest.MonkeyPatch, capsys: Any
 ) -> None:
-    monkeypatch.setitem(runner, "sources", lambda release, *_: {path: release.version})
-    assert runner["has_changed"](runner["LIBRARIES"], runner["RELEASES"][-1]) == has_changed
+    (project.old / TEST).write_text("import pytest, signal\ndef test_hangs(): signal.pause()\n"
+                                    "@pytest.mark.timeout(0)\ndef test_next(): pass\n")
+    monkeypatch.setitem(project.runner, "TEST_TIMEOUT_S", 0.5)
+    monkeypatch.setitem(project.runner, "PYTEST_TIMEOUT_S", 60)
+    assert project.status() == 1
+    assert "\n1 passed, 1 failed, 0 skipped\n" in capsys.readouterr().out
