@@ -71,8 +71,17 @@ def test_without_systemd_the_node_runs_as_long_as_the_command(hosts: List[Host])
     first, second, _ = hosts
     second.has_systemd = False
     line = invited(first).strip()
-    second.do("sh", "-c", f"cd /run && export HOME=/run && ({line}) >/run/output 2>&1 &")
+    second.do("sh", "-c", f"cd /run && export HOME=/run AURORA_DATA=/run/another && "
+                          f"({line}) >/run/output 2>&1 &")  # fmt: skip
     wait_until(lambda: re.search("host2 +alive", first.do("aurora", "members")), 20, "it runs")
+
+
+def test_an_installed_command_that_is_too_old_is_named(hosts: List[Host]) -> None:
+    first, second, _ = hosts
+    second.has_systemd = False
+    second.sh("cd /usr/local; mkdir -p bin; echo '#!/bin/sh' | tee bin/aurora bin/aurora-node; "
+              "chmod +x bin/aurora*")  # fmt: skip
+    assert "/usr/local/bin/aurora is too old" in second.sh(invited(first), status=1)
 
 
 def test_another_architecture_is_named(hosts: List[Host]) -> None:

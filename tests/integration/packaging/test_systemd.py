@@ -113,7 +113,8 @@ def test_units_without_a_checksum_are_replaced_unless_edited(host, is_edited):
     shutil.copytree(ROOT / "tests/integration/packaging/units-1.4.0", units, dirs_exist_ok=True)
     if is_edited:
         host.sh(f"sed -i s/LimitNOFILE=.*/LimitNOFILE=4096/ {UNIT}")
-    host.sh(f"systemctl daemon-reload && systemctl start aurora && {STATIC}/install")
+    host.sh("systemctl daemon-reload && systemctl enable --now aurora aurora-keys.path")
+    host.do(STATIC / "install")
     assert [path.name for path in units.glob("*.new")] == ["aurora.service.new"] * is_edited
     assert ((units / "aurora.service").read_text() == current) != is_edited
     check_key_is_followed(host)
