@@ -176,7 +176,7 @@ static void put_state(struct buffer *out, const struct api *api)
     gauge_put(out, "compatible", "1 if the releases of all members are compatible",
               mixture != MIXTURE_INCOMPATIBLE);
     gauge_put(out, "guarantees_suspended",
-              "1 if a member with an older release suspends the consistency guarantees",
+              "1 if a running node is too old to be a member, so that its peers are missing",
               view_outdated_member(&api->view) != NULL);
     gauge_put(out, "health", "Lifeguard local health multiplier; 0 is healthy", status->health);
     gauge_put(out, "epoch", "This node's epoch, which increases at every start", status->epoch);

@@ -290,7 +290,7 @@ const struct command command_status = {
         "                node keeps running and retries, but a crash would lose recent changes\n"
         "  slow_disk     whether saving a change has recently taken a second or more\n"
         "  too_old       whether this node needs an upgrade to read all the cluster's data\n"
-        "  outdated      a member whose older release suspends the consistency guarantees\n"
+        "  outdated      a running node whose release is too old for this cluster\n"
         "  address_warning (not in piped output)\n"
         "                why other machines may not reach this one's services, and how to fix it\n"
         "  maintenance   why the node's machine is in maintenance (not in piped output)\n"

@@ -40,6 +40,6 @@ def test_command_refuses_utf16_and_accepts_a_utf8_byte_order_mark(cluster: Clust
     assert "alive" in aurora(*remote, resave(authority.file, "utf-8-sig"), "members")
     wrong = resave(authority.file, "utf-16")
     for words in ([*remote, wrong, "members"], [*remote, wrong, "listen"],
-                  ["serve", "--http", f"https://{node.http}", "--server-ca-file", wrong]):  # fmt: skip
+                  ["serve", "--http", f"https://{node.http}", "--server-ca-file", wrong]):
         done = ended(AURORA, *words, env=environment())
         assert done.returncode != 0 and wrong in done.stderr and "UTF-16" in done.stderr, words
