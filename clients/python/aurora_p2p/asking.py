@@ -83,8 +83,7 @@ def _begin(
 
 
 def _is_lost(question: Message, error: AuroraRefused) -> bool:
-    """Returns True if a job with a ticket cannot go on at this node, for example because it runs
-    release 1.2.0."""
+    """Returns True if a job with a ticket cannot go on at this node."""
     return "ticket" in question and error.outcome is None
 
 

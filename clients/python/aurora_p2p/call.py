@@ -21,7 +21,7 @@ import aiortc.sdp
 from . import message_link, peer_connection, request_link
 from .call_reports import success_report
 from .channel import OVERFLOW_REASON, Channel
-from .errors import AuroraError, AuroraLinkError, log
+from .errors import PEER_TOO_OLD, AuroraError, AuroraLinkError, log
 from .loop import spawn, wait_for
 from .signatures import Signal, is_signed, round_of, sign
 from .transfers import PROTOCOL, Transfers
@@ -98,7 +98,6 @@ class Call:
     _link: message_link.MessageLink = field(init=False)
     _requests: request_link.RequestLink = field(init=False)
     _round: int = 0
-    _peer_has_rounds: bool = False
     _remote_sdp: str = ""
     _first_offer_sdp: str = ""
     _silent_at_count: int | None = None  # the count of received chunks when an opening got no reply
@@ -174,11 +173,15 @@ class Call:
                 spawn(self._repeat_first_offer(), self.tasks)
             while True:
                 signal = await self._backlog.get()
-                if isinstance(signal.get("description"), dict):
-                    self._note_features(signal.get("features"))
-                    await self._receive_description(signal["description"], round_of(signal))
-                elif isinstance(signal.get("candidate"), dict):
+                if isinstance(signal.get("candidate"), dict):
                     self._receive_candidate(signal["candidate"])
+                elif (number := round_of(signal)) is not None:
+                    self._note_features(signal.get("features"))
+                    await self._receive_description(signal["description"], number)
+                elif "description" in signal and not self.is_answered:
+                    reason = f"{self.peer_id} {PEER_TOO_OLD}"
+                    self.end(AuroraLinkError(reason, "unsupported"), reason)
+                    return
         except Exception as error:  # the other peer may have sent anything
             self.fail("negotiation-failed", f"{NEGOTIATION_FAILED}{error!r:.200}")
 
@@ -215,22 +218,22 @@ class Call:
                 self._link.is_supported and request_link.FEATURE in features
             )
 
-    async def _receive_description(self, description: Signal, number: int | None) -> None:
+    async def _receive_description(self, description: Signal, number: int) -> None:
         kind, sdp = description.get("type"), str(description.get("sdp"))
         if not self.is_answered:
             if kind == ("offer" if self.is_incoming else "answer"):
-                await self._complete_first_round(sdp, number)
+                await self._complete_first_round(sdp)
             elif kind == "offer" and number != 1:
                 self.repeat()  # we have missed the answer
         elif _fingerprint(sdp) not in self._remote_sdp.lower():
             self.fail("unavailable", UNKNOWN_SESSION)
-        elif kind != "offer" or (number is not None and number < self._round):
+        elif kind != "offer" or number < self._round:
             return
-        elif number == self._round or (number is None and sdp == self._remote_sdp):
+        elif number == self._round:
             self.repeat()
         elif _attribute(sdp, "ice-ufrag") == _attribute(self._remote_sdp, "ice-ufrag"):
             await self._apply("offer", sdp)
-            await self._describe(await self._connection.createAnswer(), number or self._round + 1)
+            await self._describe(await self._connection.createAnswer(), number)
             self.repeat()
         # Any other offer is an ICE restart, which is ignored. The old path may still work.
 
@@ -246,10 +249,9 @@ class Call:
             sdp = re.sub(r"(?m)^a=(candidate:.*\.local |end-of-candidates).*\n", "", sdp)
         await self._connection.setRemoteDescription(aiortc.RTCSessionDescription(sdp, kind))
 
-    async def _complete_first_round(self, sdp: str, number: int | None) -> None:
+    async def _complete_first_round(self, sdp: str) -> None:
         if "m=application" not in sdp:
             raise ValueError("the description has no data channel")
-        self._peer_has_rounds = self._transfers.is_supported = number is not None
         await self._apply("offer" if self.is_incoming else "answer", sdp)
         dtls = self._connection.sctp.transport
         dtls.on("statechange", self._transport_changed)
@@ -257,8 +259,6 @@ class Call:
         if self.is_incoming:
             await self._describe(await self._connection.createAnswer(), 1)
             self.repeat()
-            if number is None:
-                spawn(self._repeat_first_answer(), self.tasks)
         self.is_answered = True
         for candidate in self._candidates.values():
             spawn(self._add_candidate(candidate), self.tasks)
@@ -292,13 +292,6 @@ class Call:
                     self.end(failure)
             await asyncio.sleep(next(intervals))
 
-    async def _repeat_first_answer(self) -> None:
-        for interval_s in _intervals():  # bounded by the deadline of incoming calls
-            await asyncio.sleep(interval_s)
-            if self.has_path:
-                return
-            self.repeat()
-
     def _receive_candidate(self, candidate: Signal) -> None:
         text = str(candidate.get("candidate"))
         if not self.has_path and text not in self._candidates:
@@ -320,7 +313,7 @@ class Call:
     @property
     def _lingers(self) -> bool:
         """True if both sides keep the call for IDLE_S after its last channel."""
-        return self._peer_has_rounds and not self._connection.getTransceivers()
+        return not self._connection.getTransceivers()
 
     @property
     def is_viable(self) -> bool:
@@ -353,8 +346,7 @@ class Call:
                 ):
                     break
                 self._silent_at_count = chunk_count
-                if self._peer_has_rounds:
-                    self.repeat()  # if the peer has restarted, its reply ends this call
+                self.repeat()  # if the peer has restarted, its reply ends this call
             if not opening.done() and not self.is_ended:
                 raise self._error("refused", "the peer closed the channel before it opened")
             return opening.result() if opening.done() else None
@@ -413,7 +405,7 @@ class Call:
     async def _abort(self, channel: Channel, reason: str) -> None:
         """Closes a channel with a reason, after its sent data. Every client understands a reason
         in `end`, but that would also close other channels. While there are any, the reason goes
-        over the transfer channel, where clients up to 1.10.0 ignore it."""
+        over the transfer channel."""
         await channel.arrived(STALLED_MAX_S)
         await self._calls.wait(
             lambda: all(one.raw.readyState == "open" for one in self._channels), CLOSING_MAX_S
@@ -426,10 +418,9 @@ class Call:
         ):
             self.end(channel.close_reason, reason)
             return
-        if self._transfers.is_supported:
-            with contextlib.suppress(asyncio.TimeoutError):
-                await wait_for(channel._sender.send_reason(reason), STALLED_MAX_S)
-            await channel.arrived(STALLED_MAX_S)
+        with contextlib.suppress(asyncio.TimeoutError):
+            await wait_for(channel._sender.send_reason(reason), STALLED_MAX_S)
+        await channel.arrived(STALLED_MAX_S)
         channel.raw.close()
 
     def _closed(self, channel: Channel) -> None:
@@ -486,7 +477,7 @@ class Call:
         else:
             code = "no-path" if NO_PATH.search(reason) else "refused"
         if code == "no-path" and self.has_opened:
-            reason = self.no_path()  # older clients advise a TURN server, which would not help
+            reason = self.no_path()  # a peer whose channel has not opened yet advises a TURN server
         self.end(self._error(code, reason))
 
     def fail(self, code: str, reason: str) -> None:

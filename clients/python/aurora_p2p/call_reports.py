@@ -24,8 +24,7 @@ def failure_report(error: AuroraLinkError) -> dict[str, Any]:
 
 
 def send_report(keeper: Keeper, report: dict[str, Any]) -> None:
-    """Drops the report unless a WebSocket is open, and its node has announced support. An older
-    node would respond with an error, which the client would attribute to another request."""
+    """Drops the report unless a WebSocket is open."""
     connection = keeper.connection
-    if connection is not None and connection.takes_call_reports:
+    if connection is not None:
         connection.say(said("call", report))

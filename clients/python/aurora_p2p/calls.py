@@ -19,7 +19,7 @@ from .admission import NOT_ADMITTED, is_refusal
 from .call import CLOSED, UNKNOWN_SESSION, Call
 from .call_reports import failure_report
 from .channel import Channel
-from .errors import AuroraError, AuroraLinkError, log
+from .errors import PEER_TOO_OLD, AuroraError, AuroraLinkError, log
 from .ice_servers import IceServers
 from .loop import Changing, spawn, wait_for
 from .loop_watch import LoopWatch
@@ -265,9 +265,12 @@ class Calls(Changing):
             self.send_end(sender, session, UNKNOWN_SESSION)
         elif not self.transport.accepts(sender, is_awaited):
             self.send_end(sender, session, "not accepting connections")
+        elif round_of(signal) is None:
+            log.warning("refused a call: %s %s", sender, PEER_TOO_OLD)
+            self.send_end(sender, session, f"{sender} {PEER_TOO_OLD}")
         else:
             own_id = self.transport.own_id()
-            is_verified = round_of(signal) == 1 and is_signed(sender, own_id, signal)
+            is_verified = is_signed(sender, own_id, signal)
             if self._resolve_crossing(sender, is_verified):
                 self._accept(sender, signal, is_verified)
             else:
@@ -312,7 +315,7 @@ class Calls(Changing):
         spawn(self._expire(call), call.tasks)
         call.receive(offer)
         if (admission := self.transport.admission) is None:
-            self._enqueue(call, offer)
+            self._enqueue(call)
             return
         # One connect() may need several sessions, and `admit` may wait for a person.
         shared = [
@@ -321,21 +324,19 @@ class Calls(Changing):
         ]
         call.decision = shared[-1] if shared else admission.decide(sender, is_verified)
         self._undecided.add(call)
-        spawn(self._await_decision(call, offer), call.tasks)
+        spawn(self._await_decision(call), call.tasks)
 
-    async def _await_decision(self, call: Call, offer: Signal) -> None:
+    async def _await_decision(self, call: Call) -> None:
         assert call.decision is not None
         await asyncio.wait({call.decision})  # unlike `await`, this never cancels the decision
         if is_refusal(call.decision):
             call.end(reason=NOT_ADMITTED)
         else:
             self._undecided.remove(call)
-            self._enqueue(call, offer)
+            self._enqueue(call)
 
-    def _enqueue(self, call: Call, offer: Signal) -> None:
+    def _enqueue(self, call: Call) -> None:
         """Lets an incoming call wait for a slot."""
-        if round_of(offer) is None:
-            self.replace_older(call)
         earlier = [one for one in self._with_peer(call.peer_id) if one in self._incoming]
         self._incoming.append(call)
         is_waiting = self.transport.incoming_max and len(self._incoming) > self._started_max()

@@ -12,7 +12,7 @@ from typing import Any, Callable, Coroutine, TypeVar, cast
 
 from .aiortc_members import SEND_QUEUES
 from .arguments import seconds
-from .errors import AuroraArgumentError, AuroraLinkError, log
+from .errors import PEER_TOO_OLD, AuroraArgumentError, AuroraLinkError, log
 from .message_link import MessageLink
 from .payload import Payload, encode_payload
 from .request_link import RequestLink
@@ -170,17 +170,14 @@ class Channel:
         on_progress: a function that is called with a Progress from time to time.
 
         Cancel the task to cancel the transfer on both sides. Raises AuroraLinkError, whose `code`
-        is "too-large", "cancelled", "nonsense", "refused" if the other client is too old, or that
-        of `close_reason` or else "unavailable" if the channel closes.
+        is "too-large", "cancelled", "nonsense", or that of `close_reason` or else "unavailable" if
+        the channel closes.
         """
         check_on_progress(on_progress)
         description = copy_description(description)
         with bytes_of(data) as view:
             if not self.is_open:
                 raise self._transfer_error()
-            if not self._transfers.is_supported:
-                text = f"{self.peer_id}: the peer needs Aurora 1.10.0 or later for transfers"
-                raise AuroraLinkError(text, "refused")
             await self._sender.send(view, description, on_progress)
 
     @_counts_caller_as_reader
@@ -228,8 +225,7 @@ class Channel:
         if not self.is_open or self._requests is None or self._requests.is_closed:
             raise self._transfer_error()
         if not self._requests.is_supported:
-            text = f"{self.peer_id}: the peer needs Aurora 1.11.0 or later for requests"
-            raise AuroraLinkError(text, "unsupported")
+            raise AuroraLinkError(f"{self.peer_id} {PEER_TOO_OLD}", "unsupported")
         return await self._requests.sender.send(self, payload, timeout, max_bytes, on_progress)
 
     def _transfer_error(self) -> AuroraLinkError:

@@ -36,15 +36,6 @@ from .unread import MAX_UNREAD_BYTES, check_max_unread_bytes
 from .watch import Watch
 from .working import Worker
 
-# Programs can also import these names from here.
-from .inbox import Entry, Outcome, current_id  # noqa: F401
-from .linking import READ_BYTES  # noqa: F401
-from .links import Handler, now_text, open_link  # noqa: F401
-from .loop import aside  # noqa: F401
-from .messaging import LATE_ACKNOWLEDGE_S, SEND_TIMEOUT_S, Hearer  # noqa: F401
-from .nodes import Message  # noqa: F401
-from .peer import PeerInfo  # noqa: F401
-
 Me = TypeVar("Me", bound="AuroraP2PClient")
 
 TIMEOUT_S = 5.0
@@ -273,7 +264,7 @@ class AuroraP2PClient(Asker, Messenger, Linker):
     confirmation: Confirmation | None = part_of(
         "_life", "confirmation",
         """Which nodes confirmed the client's last successful write. None before the first one, and
-        if the node is older than 1.5.0.""",
+        with the original service.""",
     )
 
     @property

@@ -7,13 +7,10 @@ import dataclasses
 import urllib.parse
 from typing import Any, Literal, Mapping, Union
 
-from .errors import AuroraArgumentError, AuroraRefused
+from .errors import AuroraArgumentError
 from .nodes import Headers, Message, Nodes
 
 Wait = Union[Literal["none", "nearby", "all"], int, None]
-
-# The error with which nodes older than 1.5.0 reject the parameter, without making the change.
-OLD_NODE_ERROR = "wait: unknown query parameter"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -27,7 +24,7 @@ class Confirmation:
 
 
 def confirmation_in(response: Mapping[str, Any]) -> Confirmation | None:
-    """Returns None for the response of a node older than 1.5.0."""
+    """Returns None if the response has none, as with the original service."""
     count, names = response.get("confirmed"), response.get("unconfirmed")
     if not isinstance(count, int):
         return None
@@ -42,7 +39,7 @@ def wait_of(value: Wait) -> Wait:
     )
 
 
-def _with_headers(body: Message, headers: Headers) -> Message:
+def _with_headers(body: Message, headers: Headers, _url: str) -> Message:
     """Adds the confirmation and warning, which /register has only in its headers, to a body."""
     if warning := headers.get("X-Aurora-Warning"):
         body = {"warning": warning, **body}
@@ -56,12 +53,6 @@ def _with_headers(body: Message, headers: Headers) -> Message:
 async def write(
     nodes: Nodes, wait: Wait, method: str, path: str, body: Message | None, token: str | None
 ) -> Message:
-    """Sends a write over HTTP, and repeats it without `wait` if the node is too old for that.
-    Raises AuroraError."""
-    if wait is not None:
-        try:
-            return await nodes.ask(method, path, body, [("wait", str(wait))], token, _with_headers)
-        except AuroraRefused as error:
-            if error.reason != OLD_NODE_ERROR:
-                raise
-    return await nodes.ask(method, path, body, (), token, _with_headers)
+    """Sends a write over HTTP. Raises AuroraError."""
+    params = [] if wait is None else [("wait", str(wait))]
+    return await nodes.ask(method, path, body, params, token, _with_headers)

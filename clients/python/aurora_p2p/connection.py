@@ -11,16 +11,15 @@ import asyncio
 import itertools
 import re
 import urllib.parse
-import weakref
 from typing import Any, Awaitable, Callable, Mapping, NamedTuple
 
 from .errors import (
     AuroraArgumentError, AuroraError, AuroraProtocolError, AuroraRefused, AuroraStopped,
-    AuroraTimeout, AuroraUnavailable, log,
+    AuroraTimeout, AuroraUnavailable, log, too_old,
 )
 from .identity import json_text
 from .loop import within
-from .nodes import READ_BYTES, Message, Nodes, Params, explained, parsed
+from .nodes import READ_BYTES, Message, Nodes, Params, explained, lacks_parameter, parsed
 from .route import Link
 from .websocket import NORMAL, PONG, RESTART, TEXT, Frames, close_frame, frame
 
@@ -102,7 +101,6 @@ class Connection:
         self.url = url
         self.fault: AuroraError | None = None
         self.is_leaving = False  # the node is stopping, and ignores new jobs
-        self.takes_call_reports = False
         self.room = asyncio.Semaphore(UNDER_WAY_MAX)
         self._link = link
         self._heard = heard
@@ -112,7 +110,6 @@ class Connection:
         self._ids = itertools.count(1)
         # Pending requests, oldest first.
         self._waiting: list[tuple[str, asyncio.Future[Message]]] = []
-        self._rejections: weakref.WeakSet[asyncio.Future[Message]] = weakref.WeakSet()
         self._parts: dict[str, Callable[[Message], Awaitable[Any]]] = {}
         self._loop = asyncio.get_running_loop()
         self.task = self._loop.create_task(self._serve())
@@ -151,8 +148,6 @@ class Connection:
         # Retrieve the exception. Otherwise asyncio logs a warning if nobody awaits the answer.
         answer.add_done_callback(lambda done: done.cancelled() or done.exception())
         self._waiting.append((name, answer))
-        if kind == "reject":
-            self._rejections.add(answer)
         if part is not None:
             self._parts[name] = part
             answer.add_done_callback(lambda _: self._hear_no_more(name, answer))
@@ -260,9 +255,10 @@ class Connection:
 
     async def _hear(self, message: Message) -> None:
         kind = str(message.get("type"))
-        if kind in ("registered", "joined") and message.get("call_reports") is True:
-            self.takes_call_reports = True
-        if kind == "error":
+        if kind in ("registered", "joined") and message.get("call_reports") is not True:
+            # Responses have no version. Nodes with this field have all that we use on a connection.
+            self.close(too_old(self.url))
+        elif kind == "error":
             await self._hear_error(message)
         elif kind in NAMED_ANSWERS or kind in ANSWERS:
             # Pass `working` to the worker now: the next messages may be about its jobs, and would
@@ -294,14 +290,12 @@ class Connection:
 
     async def _hear_error(self, message: Message) -> None:
         status, reason = message.get("status"), str(message.get("error"))
-        error = AuroraRefused(
+        error = too_old(self.url) if lacks_parameter(status, reason) else AuroraRefused(
             self.url, status if isinstance(status, int) else 0, reason, message.get("outcome"),
             message.get("from"),
         )  # fmt: skip
-        # Older nodes do not say which request an error refers to: assume the oldest.
+        # If the node could not parse a request, its error does not name it: assume the oldest.
         oldest = next((name for name, _ in self._waiting if name != "watch"), None)
-        if status == 400:  # nodes before 1.5.0 do not know this type
-            oldest = next((name for name, one in self._waiting if one in self._rejections), oldest)
         of = message.get("of") or ("result" if "job" in message else oldest)
         waiting = self._asked(message.get("id") or of)
         if waiting is not None:

@@ -15,6 +15,8 @@ import requests
 log = logging.getLogger("aurora.p2p")  # shared by all modules
 
 ROOM_PREFIX = "aurora-room-"  # of the groups whose names are the secrets of rooms
+OLDEST_RELEASE = "1.11.0"  # of the nodes and peers that this client supports
+PEER_TOO_OLD = f"runs a library that is too old; it needs Aurora {OLDEST_RELEASE} or later"
 
 
 def redacted(url: str) -> str:
@@ -120,3 +122,14 @@ class AuroraTLSError(AuroraUnavailable):
 class AuroraProtocolError(AuroraUnavailable):
     """The response did not come from an Aurora node: it is not JSON, has the wrong structure, or is
     too large."""
+
+
+class NodeTooOld(AuroraProtocolError):
+    """The node lacks something that all supported releases have."""
+
+    code = "unsupported"
+
+
+def too_old(url: str) -> NodeTooOld:
+    return NodeTooOld(f"the node at {redacted(url)} is too old for this client; "
+                      f"upgrade it to Aurora {OLDEST_RELEASE} or later")

@@ -16,7 +16,7 @@ from typing import Any, Awaitable, Callable, Mapping, Protocol, cast
 
 from . import arguments
 from .arguments import Texts
-from .errors import AuroraError, AuroraProtocolError, AuroraStopped, AuroraTimeout, log
+from .errors import AuroraError, AuroraProtocolError, AuroraStopped, AuroraTimeout, log, too_old
 from .events import Hearer, weakly
 from .keeper import RETRY_CAP_S
 from .life import Life
@@ -130,9 +130,9 @@ class Finder(Hearer):
         async def fetch() -> PeerInfo | None:
             if not cached:
                 answer = await _best_list(self._nodes, second_key)
-                return _chooser(await self._announced(answer), "serving" in answer)()
+                return _chooser(await self._announced(answer))()
             # Only a filter's first call may fail for want of a node.
-            fallback = _chooser([], True) if key in self._cached else None
+            fallback = _chooser([]) if key in self._cached else None
             choose = await self._start_cached(key)
             choose = self._use_cached(key, excluded) or choose
             if (found := choose(excluded)) or not choose():
@@ -268,21 +268,7 @@ class Finder(Hearer):
             self._callbacks.fire(f"on_peer_{event.kind}", event.peer, *reasons)
 
 
-def _best_of(peers: list[PeerInfo]) -> list[PeerInfo]:
-    """Stands in for the filter SERVING, which nodes before 1.6.0 lack."""
-
-    def grade(peer: PeerInfo) -> int:
-        if peer.health == "unhealthy":
-            return 3
-        return 2 if peer.check_pending else 1 if peer.status == "orphaned" else 0
-
-    usable = [peer for peer in peers if not peer.maintenance and not peer.replaced]
-    best = min(map(grade, usable), default=0)
-    return [peer for peer in usable if grade(peer) == best]
-
-
-def _chooser(peers: list[PeerInfo], are_serving: bool) -> Chooser:
-    peers = peers if are_serving else _best_of(peers)
+def _chooser(peers: list[PeerInfo]) -> Chooser:
     sums = list(itertools.accumulate(peer.weight for peer in peers))
 
     def choose(excluded: frozenset[str] = frozenset()) -> PeerInfo | None:
@@ -290,7 +276,7 @@ def _chooser(peers: list[PeerInfo], are_serving: bool) -> Chooser:
         peer = random.choices(peers, cum_weights=sums)[0] if peers else None
         if peer is None or peer.peer_id not in excluded:
             return peer
-        return _chooser([one for one in peers if one.peer_id not in excluded], True)()
+        return _chooser([one for one in peers if one.peer_id not in excluded])()
 
     return choose
 
@@ -306,12 +292,12 @@ def _id_text(peer_id: object) -> str:
 
 
 async def _list(nodes: Nodes, params: Params, url: str | None = None) -> Message:
-    query = [*params, WITH_HEALTH]
-    return await nodes.ask("GET", "/discover", params=query, read=_with_peers, only=url)
+    read = _with_serving_peers if SERVING in params else _with_peers
+    return await nodes.ask("GET", "/discover", params=[*params, WITH_HEALTH], read=read, only=url)
 
 
 async def _sample(nodes: Nodes, filters: Params, size: int) -> Message:
-    """Nodes before 1.9.0 ignore `sample`, so this requests their whole list, and samples that."""
+    """The original service ignores `sample`, so this also samples the list that it gets."""
     answer = await _list(nodes, [*filters, ("sample", str(size)), LIMIT_MAX])
     peers = answer["peers"]
     # The module's shared generator would repeat itself in programs that call random.seed().
@@ -369,7 +355,6 @@ class Pool(Changing):
 
     async def _follow(self) -> None:
         while not self.watch.is_over:
-            url, failures = self.watch.url, self.watch._failures
             try:
                 await self.watch.fill()
             except AuroraError as error:
@@ -377,8 +362,7 @@ class Pool(Changing):
             events = list(iter(self.watch.take, None))
             snapshot, self.watch._snapshot = self.watch._snapshot, None
             if snapshot is not None:
-                was_outage = self.watch.url == url or self.watch._failures > failures
-                self._is_cold = snapshot.get("cold_start", was_outage)  # nodes before 1.7.0
+                self._is_cold = snapshot["cold_start"]
             if self.choose is None and self.watch._is_complete is False:
                 await self._poll()
             if events and self.watch.is_synced:
@@ -410,7 +394,7 @@ class Pool(Changing):
     async def _poll(self) -> None:
         with contextlib.suppress(AuroraError):
             answer = await _best_list(self.watch._nodes, self._filters)
-            choose = _chooser(answer["peers"], "serving" in answer)
+            choose = _chooser(answer["peers"])
             self._polled = None if answer.get("complete") is False else choose
 
     def _update(self) -> None:
@@ -419,7 +403,7 @@ class Pool(Changing):
             self._polled = None
         if not (self._polled or self.watch.is_synced):
             return
-        fresh = self._polled or _chooser(self.watch.peers(), SERVING in self.watch._params)
+        fresh = self._polled or _chooser(self.watch.peers())
         self._is_cold = self._is_cold and not ((is_complete or self._polled) and fresh())
         if (is_complete or self._polled) and not self._is_cold:
             self.choose = self.trusted = fresh
@@ -444,7 +428,7 @@ def _tell_all(watch: Watch, tell: Callable[[PeerEvent], Any]) -> None:
         log.error("watch: %s", error)
 
 
-def _with_peers(answer: dict[str, Any], headers: Headers) -> dict[str, Any]:
+def _with_peers(answer: dict[str, Any], headers: Headers, _url: str) -> dict[str, Any]:
     """Parses an answer from /discover. Raises AuroraProtocolError if it is malformed."""
     peers = answer.get("peers")
     if not isinstance(peers, list) or not all(isinstance(peer, dict) for peer in peers):
@@ -455,3 +439,12 @@ def _with_peers(answer: dict[str, Any], headers: Headers) -> dict[str, Any]:
         log.warning("discover: only the first %d peers are listed; %s", len(peers), advice)
     parsed = [PeerInfo.from_dict(peer) for peer in peers]
     return {**answer, "peers": parsed, "is_truncated": is_truncated}
+
+
+def _with_serving_peers(answer: Message, headers: Headers, url: str) -> Message:
+    """If a server has ignored SERVING, its list may have peers that must get no traffic. The
+    original service knows no health, so all of its peers may."""
+    answer = _with_peers(answer, headers, url)
+    if "serving" not in answer and any(peer.health is not None for peer in answer["peers"]):
+        raise too_old(url)
+    return answer

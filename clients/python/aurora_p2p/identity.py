@@ -36,7 +36,6 @@ ARCHETYPE_MAX_BYTES = 64
 METADATA_MAX_BYTES = 8192
 VERSIONS = range(2**63)
 WEIGHTS = range(1, 1001)
-OPTIONAL: dict[str, int | range] = {}  # unused, but programs for release 1.4 may import it
 
 FOLDER = "aurora-p2p"
 DEFAULT_FILE = "identity.key"

@@ -14,7 +14,7 @@ import time
 from typing import Awaitable, Callable, TYPE_CHECKING
 
 from .connection import Connection, Unheard
-from .errors import AuroraError, AuroraRefused, AuroraStopped, AuroraUnavailable, log
+from .errors import AuroraError, AuroraRefused, AuroraStopped, AuroraUnavailable, NodeTooOld, log
 from .loop import Changing, closed_on_error, wait_for, within
 from .nodes import Nodes, NoWebSocket, explained
 
@@ -107,10 +107,10 @@ class Keeper(Changing):
 
     async def connected(self) -> Connection:
         """Returns the open connection, or waits for the next one. Raises AuroraError if nodes offer
-        no WebSocket."""
-        await self.until(lambda: self.connection or not self._may_connect())
+        no WebSocket, or are too old."""
+        await self.until(lambda: self.connection or not self._may_connect() or self._are_too_old())
         if self.connection is None:
-            raise AuroraUnavailable(self.why_not())
+            raise (NodeTooOld if self._are_too_old() else AuroraUnavailable)(self.why_not())
         return self.connection
 
     def spare(self) -> tuple[Callable[[], Awaitable[Connection | None]], Callable[[], None]]:
@@ -169,6 +169,9 @@ class Keeper(Changing):
         """False for a while after nodes have offered no WebSocket, or refused the token."""
         return time.monotonic() >= self._without_until or self.has_new_token()
 
+    def _are_too_old(self) -> bool:
+        return isinstance(self._fault, NodeTooOld) and not self._is_connecting
+
     def replace_token(self, error: AuroraRefused) -> bool:
         """Reconnects with another access token, if there is one and the error calls for it."""
         has_other = self._nodes.token.replace(self._token, error)
@@ -195,6 +198,8 @@ class Keeper(Changing):
             self._is_connecting = False
             self.changed()
         self._newest, self._opened_at = connection, time.monotonic()
+        if self._are_too_old():
+            self._fault = None
         connection.task.add_done_callback(lambda _: self._broke(connection))
         self.changed()
         return True

@@ -19,7 +19,6 @@ import asyncio
 import contextlib
 import logging
 import math
-import re
 import time
 import urllib.parse
 from dataclasses import dataclass, field
@@ -30,6 +29,7 @@ from .arguments import DEFAULT_PORT
 from .confirmation import Confirmation, confirmation_in, write
 from .connection import Connection, Unheard
 from .errors import ROOM_PREFIX, AuroraError, AuroraRefused, AuroraStopped, AuroraUnavailable, log
+from .errors import NodeTooOld
 from .keeper import Keeper
 from .loop import now_s, wait_for, within
 from .nodes import Message, Nodes
@@ -44,7 +44,6 @@ PATIENCE_S = 0.5
 LEAVING_S = 2.0
 AGAIN_S = 0.25
 LOOKUP_S = 5.0  # between lookups of a peer that only its health check renews
-OLD_NODE = re.compile(r"(0|1\.[01])\.")
 
 
 @dataclass(eq=False, repr=False)
@@ -233,15 +232,8 @@ class Life:
         return answer
 
     async def with_token(self, ask: Callable[[str | None], Awaitable[Message]]) -> Message:
-        """Sends a request with the lease's token, and returns the answer. Clients up to 1.2.0 used
-        the secret itself as token, so a refused request is repeated with that."""
-        token = await self._registration.lease_token(self._nodes.token.is_public())
-        try:
-            return await ask(token)
-        except AuroraRefused as error:
-            if error.status != 403 or self._registration.secret is None:
-                raise
-        return await ask(self._registration.secret)
+        """Sends a request with the lease's token, and returns the answer."""
+        return await ask(await self._registration.lease_token(self._nodes.token.is_public()))
 
     async def _answer(self, connection: Connection, kind: str, members: Message) -> Message:
         answer = connection.ask(kind, members)
@@ -392,15 +384,12 @@ class Life:
 
     async def _was_ended(self) -> bool:
         """Returns True if another program that shares the peer has removed it on purpose, so that
-        we must not register it again. In clusters with old nodes, always returns False, because
-        these also report a removal when only one of the programs closes."""
-        if self._loss_reason is not None:  # since 1.9.0; a public token may not use these routes
+        we must not register it again."""
+        if self._loss_reason is not None:  # a public token may not use the route below
             return self._loss_reason == "left"
         with contextlib.suppress(AuroraError, AttributeError, LookupError, TypeError):
             why = await self._nodes.ask("GET", self._path.replace("/v1/peers/", "/v1/why/"))
-            members = (await self._nodes.ask("GET", "/v1/members"))["members"]
-            is_old = any(OLD_NODE.match(one.get("release") or "0.") for one in members)
-            return not is_old and bool((why.get("events") or [{}])[-1].get("reason") == "left")
+            return bool((why.get("events") or [{}])[-1].get("reason") == "left")
         return False
 
     async def keep(self) -> None:
@@ -439,14 +428,15 @@ class Life:
         """Sends a request, and returns the answer. If a node shuts down without having processed
         the request, sends it to the next one. If `is_safe` is true, the request may be processed
         twice, so retries until a node answers."""
-        may_renew, may_switch = kind == "send", True
+        may_renew, may_switch, nodes_left = kind == "send", True, len(self._nodes.urls)
         while True:
             connection = await self.connected()
             async with connection.room:
                 try:
                     return await connection.ask(kind, members)
                 except AuroraUnavailable as error:
-                    if not (is_safe or isinstance(error, Unheard)):
+                    nodes_left -= isinstance(error, NodeTooOld)
+                    if nodes_left == 0 or not (is_safe or isinstance(error, Unheard)):
                         raise
                 except AuroraRefused as error:
                     # A node that lets anyone read refuses a wrong token only now.

@@ -18,7 +18,7 @@ from .handlers import GeneratorRefused, check_handler, complete
 from .inbox import Entry, Inbox, Outcome, Turn
 from .loop import aside, blocking, within
 from .nodes import Message, Nodes
-from .receiving import ReceivedMessage, Receiver, RejectionUnknown
+from .receiving import ReceivedMessage, Receiver
 from .registration import Registration
 from .signatures import sign
 
@@ -74,8 +74,7 @@ class Messenger(Finder):
             return None
         queued = {"to": peer_id, "wait": True, "key": arguments.key_of(key), "data": data}
         receipt = await self._ask(timeout, "send", queued)
-        # Nodes older than 1.3.0 have no queue, and their receipts have no id or state.
-        return {"message": receipt.get("message"), "state": receipt.get("state", "delivered")}
+        return {"message": receipt.get("message"), "state": receipt.get("state")}
 
     def receive(self, timeout: float | None = None) -> ReceivedMessage | None:
         """Returns the next message, or None after `timeout` seconds. A queued message stays in the
@@ -139,9 +138,7 @@ class Messenger(Finder):
         try:
             members = {"message": delivery.id, "delay": body.get("delay")}
             await delivery.connection.ask("reject", members)
-        except AuroraError as error:
-            if getattr(error, "status", None) == 400:
-                raise RejectionUnknown(str(error)) from error
+        except AuroraError:
             return False
         return True
 

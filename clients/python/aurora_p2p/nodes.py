@@ -31,7 +31,9 @@ from .errors import (
     AuroraTimeout,
     AuroraTLSError,
     AuroraUnavailable,
+    NodeTooOld,
     redacted,
+    too_old,
 )
 from .identity import json_text
 from .loop import closed_on_error, wait_for
@@ -144,21 +146,29 @@ def parsed(text: bytes | str, url: str) -> dict[str, Any]:
     return value
 
 
-def _refusal(status: int, text: bytes, url: str) -> AuroraError:
+def lacks_parameter(status: object, reason: str) -> bool:
+    """True if an error response names a query parameter that the node does not know. Programs
+    cannot choose the names of parameters, so that node is too old."""
+    return status == 400 and reason.endswith(": unknown query parameter")
+
+
+def _refusal(status: int, text: bytes, node_url: str, target: str = "") -> AuroraError:
     """Returns the error for an answer whose status is not 200. An answer without {"error": ...}
     does not come from a node. But if it has a status from 502 to 504, it comes from a proxy whose
     node is down, so another node is worth a try."""
+    url = node_url + target
     if status >= 400:
         with contextlib.suppress(AuroraProtocolError):
             reason = parsed(text, url).get("error")
             if isinstance(reason, str):
+                if lacks_parameter(status, reason):
+                    return too_old(node_url)
                 return AuroraRefused(url, status, reason)
     return AuroraProtocolError(f"{url}: not an Aurora node (status {status}): {text[:60]!r}")
 
 
 class NoWebSocket(AuroraUnavailable):
-    """The node's release has no WebSocket, or a proxy blocks it. Ordinary requests may still
-    work."""
+    """The server offers no WebSocket, or a proxy blocks it. Ordinary requests may still work."""
 
 
 class Reply:
@@ -356,7 +366,9 @@ class Nodes:
         if len(attempts) == 1:
             raise attempts[0][1]
         told = "; ".join(str(error) for _, error in attempts)
-        raise AuroraUnavailable(f"all nodes failed: {told}", attempts) from attempts[-1][1]
+        are_too_old = all(isinstance(error, NodeTooOld) for _, error in attempts)
+        kind = NodeTooOld if are_too_old else AuroraUnavailable
+        raise kind(f"all nodes failed: {told}", attempts) from attempts[-1][1]
 
     async def ask(
         self,
@@ -365,7 +377,7 @@ class Nodes:
         body: Mapping[str, Any] | None = None,
         params: Params = (),
         token: str | None = None,
-        read: Callable[[dict[str, Any], Headers], dict[str, Any]] = lambda answer, headers: answer,
+        read: Callable[[Message, Headers, str], Message] = lambda answer, headers, url: answer,
         only: str | None = None,
     ) -> dict[str, Any]:
         """Sends a request, and returns the answer of the first node that succeeds, as converted by
@@ -383,8 +395,8 @@ class Nodes:
             if reply.status == 204 and path.endswith(("/ack", "/reject")):
                 return {}
             if reply.status != 200:
-                raise _refusal(reply.status, text, whole_url)
-            return read(parsed(text, whole_url), reply.headers)
+                raise _refusal(reply.status, text, url, path + query)
+            return read(parsed(text, whole_url), reply.headers, url)
 
         return await (self.first(ask_one) if only is None else ask_one(only))
 

@@ -42,7 +42,7 @@ class PeerInfo:
     # How the peer did its last jobs, if discover() was asked for it. `note` is a sentence for
     # people. Not a dataclass field, because programs expect exactly six fields from to_dict().
     reputation_hint = cast("dict[str, Any] | None", None)
-    # "healthy", "unhealthy" or "unknown". None if the node is too old to tell.
+    # "healthy", "unhealthy" or "unknown". None with the original service.
     health = cast("str | None", None)
     health_reason = cast("str | None", None)  # why the peer is unhealthy
     maintenance = cast(bool, False)

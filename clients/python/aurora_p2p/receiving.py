@@ -28,15 +28,6 @@ DELAY_CAP_S = 300  # of the default delay, as on the node
 Post = Callable[..., Any]
 
 
-class RejectionUnknown(AuroraError):
-    """The node at the other end of the connection is older than 1.5.0."""
-
-
-def _lacks_route(error: AuroraError) -> bool:
-    """Nodes have /ack since 1.4.0, and /reject since 1.5.0."""
-    return isinstance(error, RejectionUnknown) or getattr(error, "status", None) in (404, 405)
-
-
 class _Fields:
     sender: str
     """The sender's peer ID."""
@@ -208,27 +199,21 @@ class Receiver:
             self._soon(confirm)
 
     def acknowledge(self, message_id: str, post: Post) -> None:
-        """Also uses HTTP, because nodes before 1.5.0 do not respond over the connection."""
+        """Also uses HTTP, which works when the connection has ended, and after close()."""
         self._handled.add(message_id)
         self._confirm(message_id)
-        try:
-            post("ack", {"messages": [message_id]})
-        except AuroraError as error:
-            if not _lacks_route(error):
-                raise
+        post("ack", {"messages": [message_id]})
 
     def reject(self, fields: dict[str, Any], delay_s: float | None, post: Post) -> None:
         confirm = self._confirms.pop(fields["message"], None)
         delay = {} if delay_s is None else {"delay": math.ceil(delay_s)}
         try:
             post("reject", {"messages": [fields["message"]], **delay}, confirm)
-        except AuroraError as error:
+        except AuroraError:
             if confirm is not None:
                 self._retry_locally(fields, confirm, delay_s)
-            if not _lacks_route(error):
-                raise
-        else:
-            self._drop_stale_copy(fields)
+            raise
+        self._drop_stale_copy(fields)
 
     def _drop_stale_copy(self, fields: dict[str, Any]) -> None:
         """A new connection may have delivered the message just before the node got a rejection."""

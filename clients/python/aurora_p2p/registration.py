@@ -18,7 +18,7 @@ from .identity import Identity, check_peer, json_text, signed
 from .loop import aside
 
 DEFAULT_TTL_S = 300
-SMALL_METADATA_BYTES = 512  # older nodes cannot read more
+SMALL_METADATA_BYTES = 512  # more counts towards the cluster's limit for large metadata
 SCRYPT = {"n": 2**14, "r": 8, "p": 1}  # makes each guess of the secret cost 16 MiB and about 50 ms
 
 

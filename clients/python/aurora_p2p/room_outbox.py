@@ -8,7 +8,7 @@ import functools
 from dataclasses import dataclass, field
 from typing import Any, Iterable
 
-from .errors import AuroraArgumentError, AuroraLinkError
+from .errors import PEER_TOO_OLD, AuroraArgumentError, AuroraLinkError
 from .loop import Changing
 from .message_link import Header, MessageLink
 from .payload import Payload
@@ -25,7 +25,7 @@ HAD_LEFT = "had left"  # the outcome for a member that was no recipient after al
 CAUSES = {
     "lost": "the member has left or is unknown, or there was no progress for 60 s",
     "too-large": "the message exceeds the member's limit or memory",
-    "unsupported": "the member needs Aurora 1.11.0 or later for messages",
+    "unsupported": f"the member {PEER_TOO_OLD}",
     "aborted": "this member has left the room",
 }
 

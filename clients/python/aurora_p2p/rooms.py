@@ -11,7 +11,7 @@ import unicodedata
 from typing import Any, Callable, TYPE_CHECKING
 
 from .admission import Admit
-from .errors import ROOM_PREFIX, AuroraArgumentError, AuroraError, AuroraRefused, AuroraStopped
+from .errors import ROOM_PREFIX, AuroraArgumentError, AuroraError, AuroraStopped
 from .nodes import Message
 from .room import Room
 from .transport import Transport
@@ -19,9 +19,6 @@ from .transport import Transport
 if TYPE_CHECKING:
     from .aio import AsyncAuroraP2PClient
     from .calls import Calls
-
-# An older node's refusal does not mention rooms.
-REFUSAL_ADVICE = "; rooms need a token that allows them, and Aurora 1.10.0 or later on every node"
 
 
 def group_of(name: Any) -> str:
@@ -64,12 +61,7 @@ class Rooms:
     async def publish(self, group: str, message: Message) -> int:
         """Nodes do not return a message to its connection, so this delivers it to our own
         members."""
-        try:
-            count = await self._client.publish(group, message)
-        except AuroraRefused as error:
-            if error.status != 403:
-                raise
-            raise AuroraRefused(error.url, 403, error.reason + REFUSAL_ADVICE) from None
+        count = await self._client.publish(group, message)
         self._deliver({"group": group, "data": message})
         return count + len(self._subscribers.get(group, ()))
 

@@ -16,7 +16,6 @@ class Transfers:
     """A transfer channel's label is the stream ID of its parent."""
 
     def __init__(self, peer_id: str, create_channel: Callable[..., Any]) -> None:
-        self.is_supported = False  # by the other peer's client
         self._peer_id, self._create_channel = peer_id, create_channel
         self._receivers: dict[str, Receiver] = {}  # by label
 

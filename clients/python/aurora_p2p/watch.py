@@ -16,7 +16,8 @@ from dataclasses import dataclass, field
 from typing import Any, Awaitable, Callable, Deque, Iterator, Literal, Mapping, TYPE_CHECKING
 
 from .connection import Connection, Subscription
-from .errors import AuroraError, AuroraProtocolError, AuroraRefused, AuroraStopped, log
+from .errors import AuroraError, AuroraProtocolError, AuroraRefused, AuroraStopped, NodeTooOld, log
+from .errors import too_old
 from .keeper import Backoff
 from .loop import Loop
 from .nodes import Message, Nodes, Params, Stream
@@ -168,7 +169,6 @@ class Watch:
     is_synced: bool = False  # the first snapshot is complete
     connects: int = 0
     resumes: int = 0
-    _failures: int = 0  # attempts that have reached no node
     _has_callbacks: bool = False  # made by start_watch()
     _is_complete: bool | None = None  # whether the node has all peers; None before a snapshot
     _snapshot: Message | None = None  # the last page of a new snapshot, until a Pool takes it
@@ -268,16 +268,14 @@ class Watch:
                 try:
                     await (self.open() if is_connecting else self._read())
                 except AuroraError as error:
-                    if SERVING in self._params and "serving: " in str(error):  # an older node
-                        self._params = [one for one in self._params if one != SERVING]
-                        continue
-                    if isinstance(error, AuroraRefused) and not error.may_succeed_elsewhere:
+                    is_final = isinstance(error, AuroraRefused) and not error.may_succeed_elsewhere
+                    # A watch that has worked outlasts an old node, like a node that is down.
+                    if is_final or (isinstance(error, NodeTooOld) and self._last_id is None):
                         self.abandon()
                         raise
                     # Log only the first of several consecutive failures as a warning.
                     level = logging.WARNING if is_connecting and not self._is_lost else logging.INFO
                     self._is_lost = self._is_lost or is_connecting
-                    self._failures += is_connecting
                     log.log(level, "watch: %s; retrying", error)
                     await asyncio.sleep(self._backoff.next_delay())
         except asyncio.CancelledError:
@@ -330,7 +328,10 @@ class Watch:
             records = data.get("peers")
             if not isinstance(records, list):
                 raise AuroraProtocolError("watch: the snapshot has no list of peers")
-            events = self._picture.page(records, data.get("more") is False)
+            is_last = data.get("more") is False
+            if is_last and SERVING in self._params and "cold_start" not in data:
+                raise too_old(str(self.url))
+            events = self._picture.page(records, is_last)
             if events:
                 self._snapshot, self._is_complete = data, data.get("complete") is not False
             return events

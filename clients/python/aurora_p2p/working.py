@@ -12,7 +12,6 @@ import contextlib
 import contextvars
 import functools
 import inspect
-import itertools
 import re
 from concurrent.futures import Future
 from typing import Any, Callable, Mapping, NamedTuple, Optional
@@ -412,10 +411,9 @@ class Worker(Changing):
 
     def _go_on(self, connection: Connection, numbers: list[int]) -> None:
         """Continues the jobs that have moved to this node. `numbers` contains each job's new
-        number, or 0 if the job is lost. It is empty if the node runs release 1.2.0, so all are
-        lost."""
+        number, or 0 if the job is lost."""
         moving = [job for job in self._jobs if job.ticket is not None]
-        for job, number in zip(moving, itertools.chain(numbers, itertools.repeat(0))):
+        for job, number in zip(moving, numbers):
             if number == 0:
                 self._stop_job(job)
                 continue

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Python's requests with other libraries: the web client, and Python's release 1.10.0."""
+"""Python's requests with the web client."""
 
 import asyncio
 import contextlib
@@ -7,7 +7,7 @@ import os
 
 import pytest
 
-from call_lab import CLIENTS, FIREFOX_ADDRESSES
+from call_lab import FIREFOX_ADDRESSES
 from harness import run
 from own_network import own_network  # noqa: F401 (a fixture)
 from rtc_peers import Runtime
@@ -15,26 +15,6 @@ from aurora_p2p import AsyncAuroraP2PClient, AuroraLinkError, Transfer
 
 pytestmark = [pytest.mark.extended("needs root, aiortc and browsers"),
               pytest.mark.usefixtures("own_network")]  # fmt: skip
-
-
-async def test_peer_with_1_10_0_gets_no_request_and_can_call_a_worker(cluster, tmp_path):
-    url = cluster.start(1)[0].url("")
-    with contextlib.closing(Runtime("python", tmp_path / "old", CLIENTS["1.10.0"])) as runtime:
-        caller, _ = [await asyncio.to_thread(runtime.peer, name, [url])
-                     for name in ("caller", "callee")]  # fmt: skip
-        async with AsyncAuroraP2PClient(url, "worker", 0) as worker:
-            worker.handle_requests(print)
-            worker.on("connection", (called := asyncio.Queue()).put_nowait)
-            await worker.start_heartbeat()
-            await asyncio.to_thread(caller.connect, "worker")
-            for channel in (await called.get(), await worker.connect("callee")):
-                with pytest.raises(AuroraLinkError) as caught:
-                    await channel.request(1)
-                assert caught.value.code == "unsupported" and not channel._link.has_frames
-                await channel.send("ping 1")
-                assert await channel.receive() == "pong 1"
-        assert "Traceback" not in runtime.log()
-
 
 PAGE = """
 const { DiscoveryClient } = await import('/clients/web/aurora.js');

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A Python member's messages with other libraries: the web client, and Python's release 1.10.0."""
+"""A Python member's messages with the web client."""
 
 import asyncio
 import contextlib
@@ -7,48 +7,12 @@ import os
 
 import pytest
 
-from call_lab import CLIENTS
 from own_network import own_network  # noqa: F401 (a fixture)
 from rtc_peers import Runtime
-from aurora_p2p import AsyncAuroraP2PClient, AuroraLinkError, RoomMessage
+from aurora_p2p import AsyncAuroraP2PClient, RoomMessage
 
 pytestmark = [pytest.mark.extended("needs root, aiortc and Chromium"),
               pytest.mark.usefixtures("own_network")]  # fmt: skip
-
-
-async def test_member_with_1_10_0_sees_nothing_new(cluster, tmp_path):
-    urls = [node.url("") for node in cluster.start(1)]
-    with contextlib.closing(Runtime("python", tmp_path / "old", CLIENTS["1.10.0"])) as runtime:
-        async with AsyncAuroraP2PClient(urls, auto_register=False) as client:
-            rooms = [await client.join_room("mixed", metadata={"n": n}) for n in range(2)]
-            room, joined, left = rooms[0], asyncio.Queue(), asyncio.Queue()
-            room.on("join", joined.put_nowait)
-            room.on("leave", left.put_nowait)
-            await joined.get()
-            old = await asyncio.to_thread(runtime.member, "old", urls, "mixed")
-            channel = await joined.get()
-            assert (channel.peer_id, channel.metadata) == (old.member_id, {})
-            for data in ("small", bytes(40_000)):
-                with pytest.raises(AuroraLinkError) as caught:
-                    await room.send(data)
-                assert (caught.value.code, caught.value.member_ids) == ("unsupported",
-                                                                        [old.member_id])
-            await rooms[1].leave()
-            await left.get()
-            await channel.send("ping 1")
-            assert await channel.receive() == "pong 1"
-            # The older library would close any unknown channel, so only this side can count them.
-            opened = channel.raw.transport._data_channels.values()
-            assert [one.label for one in opened] == ["aurora-room"]
-            assert not channel._link.has_frames and channel._link._sender._raw is None
-            seen = await asyncio.to_thread(old.call, "channels")
-            assert [(one["texts"], one["bytes"]) for one in seen
-                    if one["peer_id"] == room.member_id] == [([], 0)]  # fmt: skip
-            await asyncio.to_thread(old.close)
-            await left.get()
-            assert await room.send("nobody is left") == []
-        assert "Traceback" not in runtime.log()
-
 
 PAGE = """
 const { joinRoom } = await import('/clients/web/aurora_room.js');

@@ -1,32 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Python's passwords and signatures with other libraries: the web client, and release 1.10.0."""
+"""Python's passwords and signatures with the web client."""
 
 import asyncio
 import contextlib
 
 import pytest
 
-from call_lab import CLIENTS
 from own_network import own_network  # noqa: F401 (a fixture)
 from rtc_peers import Runtime
 from test_python_verified_calls import SMALL, peer
 
 pytestmark = [pytest.mark.extended("needs root, aiortc and Chromium"),
               pytest.mark.usefixtures("own_network")]  # fmt: skip
-
-
-async def test_identity_calls_and_answers_1_10_0(node, tmp_path):
-    with contextlib.closing(Runtime("python", tmp_path / "old", CLIENTS["1.10.0"])) as runtime:
-        caller, _ = [await asyncio.to_thread(runtime.peer, name, [node.url("")])
-                     for name in ("caller", "callee")]  # fmt: skip
-        async with peer(node, SMALL) as client:
-            await asyncio.to_thread(caller.connect, client.peer_id)
-            for channel in (await client.called.get(), await client.connect("callee")):
-                await channel.send("ping 1")
-                assert await channel.receive() == "pong 1" and not channel.is_verified
-            assert all("signature" in signal for signal in client.sent)
-        assert "Traceback" not in runtime.log()
-
 
 PAGE = """
 const { DiscoveryClient, Identity } = await import('/clients/web/aurora.js');

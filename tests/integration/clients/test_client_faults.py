@@ -105,7 +105,7 @@ def test_what_one_node_refuses_no_other_is_asked(node: Node, server: Serve, make
 @pytest.mark.parametrize("answer", ["404 Not Found", "502 Bad Gateway", "200 OK",
                                     "101 Switching Protocols"])  # fmt: skip
 def test_where_websockets_are_blocked(node: Node, server: Serve, make: Make, answer: str) -> None:
-    """If a proxy or an older node offers no WebSocket, heartbeats are plain requests, and
+    """If a proxy or the server offers no WebSocket, heartbeats are plain requests, and
     anything that needs a WebSocket raises an error."""
     relay, asked = relay_to(node.http), []
 

@@ -8,7 +8,7 @@ import pytest
 
 from drivers import SOON_S, Make, Refusal, kept, new, record
 from harness import Node, wait_until
-from python_stage import CANNOT_KNOW, answer, scripted_node
+from python_stage import CANNOT_KNOW, scripted_node
 
 pytestmark = pytest.mark.extended("needs Node.js")
 
@@ -45,21 +45,6 @@ def test_invalid_wait_is_rejected(nodes: list[Node], make: Make, wait: object) -
     with pytest.raises(Refusal) as caught:
         make(nodes, wait=wait)
     assert (caught.value.code, caught.value.field) == ("invalid", "wait")
-
-
-def test_write_is_repeated_without_wait_for_an_older_node(server, make: Make) -> None:
-    refusal = answer('{"error":"wait: unknown query parameter"}', "400 Bad Request")
-    old = scripted_node(lambda request: "?" in request and refusal)
-    client = make([server(old).url], peer_id="p", protect="secret", wait="all")
-    client.register()
-    client.set_maintenance()
-    client.deregister()
-    assert client.confirmation() is None
-    assert old.requests == [
-        request + query
-        for request in ("POST /v1/peers", "POST /v1/peers/p/health", "DELETE /v1/peers/p")
-        for query in ("?wait=all", "")
-    ]
 
 
 def test_heartbeat_that_gets_503_registers_again(server, make: Make) -> None:

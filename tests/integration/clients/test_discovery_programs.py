@@ -16,7 +16,7 @@ from drivers import kept
 from harness import free_port, wait_until
 from history_peers import peer_environment
 from own_network import own_network  # noqa: F401 (a fixture)
-from releases import RELEASES, ROOT, program
+from releases import ROOT
 from test_documented_examples import RUN, programs  # noqa: F401 (a fixture)
 
 pytestmark = pytest.mark.extended("needs Node.js")
@@ -46,11 +46,7 @@ def shows(one, ending):
     return one.says("^=").endswith(ending)
 
 
-@pytest.mark.parametrize("is_old", [
-    False, pytest.param(True, marks=pytest.mark.release_check("builds an intermediate release"))])
-def test_cached_choice_follows_health_and_outlasts_the_node_and_the_lease(node, is_old):
-    if is_old:
-        node.replace(program(RELEASES[5])).wait_converged()
+def test_cached_choice_follows_health_and_outlasts_the_node_and_the_lease(node):
     for name in "abc":
         node.register(name, ["db"], port=ord(name))
     node.post("/v1/peers/c/health", {"maintenance": True})
@@ -60,7 +56,7 @@ def test_cached_choice_follows_health_and_outlasts_the_node_and_the_lease(node, 
         node.post("/v1/peers/b/health", {"health": "unhealthy"})
         wait_until(lambda: shows(python, " a") and shows(web, " a"), 10, "b is avoided")
         node.kill()
-        for one in () if is_old else (python, web):
+        for one in (python, web):
             wait_until(lambda: shows(one, "lost 0 a"), 20, "the lease has expired")
 
 

@@ -14,7 +14,6 @@ from test_python_rooms import GROUP, LARGEST, NAME, assert_connected, clients, j
 from test_python_rtc import HOST_CANDIDATES, by_hand, calls, drop, list_servers, peers, tap, turn
 from test_python_rtc import until
 from aurora_p2p import AsyncAuroraP2PClient, AuroraLinkError, AuroraRefused, AuroraUnavailable
-from aurora_p2p import connection
 
 pytestmark = [pytest.mark.extended("needs aiortc"), pytest.mark.usefixtures("own_network")]
 
@@ -78,15 +77,9 @@ async def test_relay_at_either_end_makes_one_relayed_call(
         assert await counted(node, *both) == {"relayed": 1}
 
 
-@pytest.mark.parametrize("why", ["option", "older node"])
-async def test_no_report_is_sent(cluster, monkeypatch, why):
+async def test_no_report_is_sent(cluster):
     (node,) = cluster.start(1)
-    if why == "older node":
-        parse = connection._message_of
-        monkeypatch.setattr(connection, "_message_of", lambda text, url: parse(
-            text.replace(',"call_reports":true', ""), url
-        ))
-    async with AsyncAuroraP2PClient(node.url(""), "one", 0, report_calls=why != "option") as one:
+    async with AsyncAuroraP2PClient(node.url(""), "one", 0, report_calls=False) as one:
         with pytest.raises(AuroraLinkError):
             await one.connect("nobody")
         assert await counted(node, one) == {}

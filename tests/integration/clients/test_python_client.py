@@ -397,10 +397,3 @@ def test_only_identities_need_pynacl(monkeypatch, tmp_path):
     program = "import aurora_p2p, sys; print('nacl' in sys.modules)"
     loaded = run(sys.executable, "-c", program, env={**os.environ, "PYTHONPATH": str(CLIENT)})
     assert loaded == "False\n"
-
-
-def test_names_of_earlier_releases_can_be_imported_from_the_client_module():
-    names = """AuroraArgumentError AuroraError AuroraP2PClient AuroraRefused AuroraStopped Events
-        DEFAULT_PORT Handler Hearer Listener Message PeerInfo READ_BYTES SEND_TIMEOUT_S State
-        TIMEOUT_S Watch log now_text open_link"""
-    assert set(names.split()) - set(vars(aurora_p2p.client)) == set()

@@ -89,22 +89,12 @@ def test_nobody_can_guess_a_secret_by_what_nodes_show(node, made):
     assert len(token) == 32 and token != other._registration.token, "nor is it the same for all"
 
 
-def test_a_lease_that_an_earlier_client_has_made_keeps_its_name(node, made):
-    """Earlier clients used the secret itself as the token."""
+def test_secret_is_not_sent_after_a_refusal(node, made):
     peer = {"peer_id": "p1", "address": "127.0.0.1", "port": 1}
     assert node.post("/v1/peers", peer, **bearer("open-sesame")).ok
     with pytest.raises(AuroraRefused) as refused:
-        made([node], "p1", protect="another")
+        made([node], "p1", protect="open-sesame")
     assert refused.value.status == 403
-    client = made([node], "p1", protect="open-sesame", metadata={"n": 1})
-    client.start_heartbeat()
-    client.register(metadata={"n": 2})
-    assert node.peers()["p1"]["metadata"] == {"n": 2}
-    client.deregister()
-    assert "p1" not in node.peers()
-    client.register()
-    ended = node.session.delete(node.url("/v1/peers/p1"), **bearer("open-sesame"))
-    assert ended.status_code == 403, "the next lease is a new one"
 
 
 # --- Watching peers ---
@@ -293,7 +283,7 @@ def node_that(does):
         async for text in socket:
             kind = json.loads(text)["type"]
             if kind in answers:
-                await socket.send(json.dumps({"type": answers[kind]}))
+                await socket.send(json.dumps({"type": answers[kind], "call_reports": True}))
             elif kind == "work":
                 await socket.send('{"type":"working"}')
                 asyncio.ensure_future(does(socket))

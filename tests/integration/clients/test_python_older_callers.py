@@ -1,18 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a caller of today or of 1.10.0 sees if a Python program's callback raises an exception."""
+"""What a caller of today or of the previous release sees if a Python callback raises."""
 
 import asyncio
 
 import pytest
 
 from own_network import own_network  # noqa: F401 (a fixture)
-from releases import RELEASES, TODAY
+from releases import PREVIOUS, TODAY
 from rtc_peers import Runtime
 from aurora_p2p import AsyncAuroraP2PClient
 
 pytestmark = [pytest.mark.extended("needs a browser"), pytest.mark.usefixtures("own_network")]
 
-RELEASE = next(release for release in RELEASES if release.version == "1.10.0")
 FLAGS = {
     "python": [],
     "chromium": [
@@ -38,7 +37,7 @@ def call(runtime, url):
     return further_reason, last.wait_closed()["close_reason"]
 
 
-@pytest.mark.parametrize("kind, release", [("python", RELEASE), ("chromium", RELEASE),
+@pytest.mark.parametrize("kind, release", [("python", PREVIOUS), ("chromium", PREVIOUS),
                                            ("chromium", TODAY)], ids=["python", "old", "today"])
 async def test_other_channel_survives_and_the_last_one_gets_the_reason(
     cluster, tmp_path, kind, release
@@ -53,4 +52,4 @@ async def test_other_channel_survives_and_the_last_one_gets_the_reason(
     finally:
         runtime.close()
     assert reason["code"] == "refused" and "text of the exception" not in reason["error"]
-    assert release != TODAY or further_reason["code"] == "refused"
+    assert further_reason["code"] == "refused"

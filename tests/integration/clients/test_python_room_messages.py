@@ -107,6 +107,14 @@ async def test_invalid_arguments_are_named(cluster):
         assert await room.send("alone") == []
 
 
+async def test_member_without_features_gets_no_message(cluster, monkeypatch):
+    monkeypatch.setattr("aurora_p2p.call.Call._note_features", lambda *_: None)
+    async with members(cluster, {}, {}) as (one, two):
+        for data in ("small", LARGE):
+            assert await failure(one.send(data)) == ("unsupported", [two.member_id])
+        assert not link(one, two).has_frames
+
+
 async def test_signalling_carries_metadata_features_and_the_goodbye(cluster):
     async with clients(*[cluster.start(1)] * 2) as (client, hand):
         everyone, inbox = await subscribe(hand, GROUP), await subscribe(hand, f"{GROUP}-{SMALLEST}")

@@ -317,17 +317,36 @@ async def test_rounds_and_sessions(pair):
         assert (await reply(*ignored, offer("s", round=2)))["round"] == 2
         assert "end" in await reply(offer("s", fingerprint="BB", round=3))
         assert (await reply(offer("s", round=1)))["end"] == "unknown session"
-        assert (await reply(offer("t", ufrag="")))["end"].startswith("negotiation failed: ")
+        failed = await reply(offer("t", ufrag="", round=1))
+        assert failed["end"].startswith("negotiation failed: ")
 
 
-async def test_caller_without_rounds_replaces_its_call_and_gets_repeats(pair, quick_repeats):
+TOO_OLD = "one runs a library that is too old; it needs Aurora 1.11.0 or later"
+
+
+def send_without(peer, field):
+    send = peer.send
+    peer.send = lambda to, data: send(to, {"rtc": {**data["rtc"], field: None}})
+
+
+async def test_peer_without_rounds_is_too_old(pair, caplog):
     async with pair as (one, two):
-        other = await assert_works(await one.connect("two"), two)
-        sent = tap(two)
-        by_hand(one)
-        await one.send("two", offer("old"))
-        assert await close_code(other) == "unavailable"
-        await until(lambda: sum(s["session"] == "old" and "description" in s for s in sent) > 1)
+        send_without(one, "round")
+        for caller, callee, code in ((one, "two", "refused"), (two, "one", "unsupported")):
+            with pytest.raises(AuroraLinkError, match=TOO_OLD) as failure:
+                await caller.connect(callee)
+            assert failure.value.code == code
+        assert f"refused a call: {TOO_OLD}" in caplog.text
+        assert one.called.empty() and two.called.empty()
+
+
+async def test_peer_without_features_gets_a_channel_but_no_request(pair):
+    async with pair as (one, two):
+        send_without(one, "features")
+        await assert_works(channel := await two.connect("one"), one)
+        with pytest.raises(AuroraLinkError, match=TOO_OLD) as failure:
+            await channel.request(1)
+        assert failure.value.code == "unsupported" and not channel._link.has_frames
 
 
 async def test_unknown_session_makes_connect_dial_again(pair):

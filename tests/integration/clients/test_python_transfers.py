@@ -246,12 +246,3 @@ async def test_wire_format_with_a_transfer_channel_that_precedes_its_parent(clus
         raw.send(b"abc")
         assert json.loads(await replies.get()) == {"type": "done", "id": 1}
         assert await receiving == (b"abc", ["a"])
-
-
-async def test_client_without_rounds_is_refused_at_once(cluster):
-    async with peers(cluster.start(1) * 2, "one", "two") as (one, two):
-        send = two.send
-        two.send = lambda to, data: send(to, {"rtc": {**data["rtc"], "round": None}})
-        channel = await one.connect("two")
-        assert await code_of(channel.send_bytes(b"x")) == "refused"
-        assert len(channel.raw.transport._data_channels) == 1

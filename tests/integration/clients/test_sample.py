@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Both libraries return random samples, also with nodes that ignore `sample`."""
+"""Both libraries return random samples, also with the original service, which ignores `sample`."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ def test_own_peer_can_be_excluded_from_a_sample(node: Node, make: Make, kind: st
     assert {client.discover("web", sample=1, **exclude)[0]["peer_id"] for _ in range(20)} == {"you"}
 
 
-def test_list_of_an_older_node_is_sampled_locally(node: Node, server: Any, make: Make) -> None:
+def test_whole_list_is_sampled_locally(node: Node, server: Any, make: Make) -> None:
     for peer_id in IDS:
         node.register(peer_id, ["web"])
     check_samples(make([server(answers(node.get("/discover").text)).url]))

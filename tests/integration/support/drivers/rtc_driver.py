@@ -129,8 +129,7 @@ class Peer:
     async def join_room(self, name: str, options: dict[str, Any] | None = None) -> str:
         room = await self._client.join_room(name, **(options or {}), **self._admission.option)
         room.on("join", self._observe)
-        if options is not None:  # older releases lack the event
-            room.on("unreachable", lambda id, error: self._unreachable.append((id, error.code)))
+        room.on("unreachable", lambda id, error: self._unreachable.append((id, error.code)))
         return room.member_id
 
     async def unreachable(self) -> list[tuple[str, str]]:
