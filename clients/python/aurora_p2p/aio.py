@@ -40,6 +40,7 @@ from .transfer_receiver import MAX_BYTES, check_max_bytes
 from .transport import Transport
 from .unread import UnreadLimit
 from .watch import Event, Watch
+from .websocket import check_installed
 
 if TYPE_CHECKING:
     from .calls import Calls
@@ -261,6 +262,7 @@ class AsyncAuroraP2PClient(Hearer):
 
     def _calling(self) -> Calls:
         if self._calls is None:
+            check_installed()
             try:
                 from .calls import Calls, ice_servers
             except ImportError as error:

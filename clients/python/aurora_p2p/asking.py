@@ -19,6 +19,7 @@ from .finding import Finder
 from .identity import check
 from .loop import Changing, blocking, like, now_s, wait_for, within
 from .nodes import Message
+from .websocket import check_installed
 from .working import JOBS, Job, begun, is_of_loop, packed, unpacked, wants_job
 
 Function = TypeVar("Function", bound=Callable[..., Any])
@@ -366,6 +367,7 @@ class Asker(Finder):
             raise AuroraArgumentError(f"function: {function!r} is not callable")
         if loop is None and is_of_loop(function):
             raise AuroraArgumentError("function: a coroutine function needs AsyncAuroraP2PClient")
+        check_installed()
         self._function, self._function_loop = function, loop
         self._wants_job = wants_job(function)
         self._life.worker.take(jobs)

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import itertools
+import json
 import re
 import urllib.parse
 from typing import Any, Awaitable, Callable, Mapping, NamedTuple
@@ -17,11 +18,11 @@ from .errors import (
     AuroraArgumentError, AuroraError, AuroraProtocolError, AuroraRefused, AuroraStopped,
     AuroraTimeout, AuroraUnavailable, log, too_old,
 )
-from .identity import json_text
+from .identity import json_bytes
 from .loop import within
 from .nodes import READ_BYTES, Message, Nodes, Params, explained, lacks_parameter, parsed
 from .route import Link
-from .websocket import NORMAL, PONG, RESTART, TEXT, Frames, close_frame, frame
+from .websocket import RESTART, WebSocket
 
 DATA_MAX_BYTES = 1024 * 1024
 AROUND_IT_BYTES = 16 * 1024  # allowance for a message's other fields, such as the receiver's id
@@ -46,11 +47,12 @@ NAMED_ANSWERS = ("sent", "joined", "left", "published", "answer", "rejected")
 # Finds the first field that contains another client's data, which may be malformed. All fields
 # before it come from the node itself, so they can always be parsed.
 OF_OTHERS = re.compile(r',"(?:headers|data)":')
+DECODER = json.JSONDecoder()
 
 
 def said(kind: str, members: Mapping[str, Any]) -> bytes:
     """Returns a message as JSON. Raises AuroraArgumentError if nodes would refuse it."""
-    text = json_text("data", {"type": kind, **members}).encode("utf-8")
+    text = json_bytes("data", {"type": kind, **members})
     # Job data may be binary, and base64 makes that a third longer.
     most = DATA_MAX_BYTES * 4 // 3 if kind in OF_JOBS else DATA_MAX_BYTES
     if len(text) > most + AROUND_IT_BYTES:
@@ -68,14 +70,24 @@ def _message_of(text: str, url: str) -> Message:
     stays open.
     """
     try:
-        return {**parsed(text, url), "size": len(text)}
+        message: Message
+        message, end = DECODER.raw_decode(text)  # json.loads() would also search for whitespace
+        if end == len(text):
+            message["size"] = end
+            return message
+    except (ValueError, TypeError, RecursionError):
+        pass  # parsed() explains the problem
+    try:
+        message = parsed(text, url)
     except AuroraProtocolError as error:
         head, *others = OF_OTHERS.split(text, 1)
         if not others:
             raise
         why = f"data: cannot be read: {error.__cause__}"
         log.warning("%s: received an invalid message: %s", url, why)
-        return {**parsed(head + "}", url), "data": None, "error": why, "size": len(text)}
+        message = {**parsed(head + "}", url), "data": None, "error": why}
+    message["size"] = len(text)
+    return message
 
 
 class Unheard(AuroraUnavailable):
@@ -95,7 +107,7 @@ class Connection:
     """
 
     def __init__(
-        self, link: Link, url: str, heard: Callable[[Message], Awaitable[Any]],
+        self, link: Link, socket: WebSocket, url: str, heard: Callable[[Message], Awaitable[Any]],
         has_room: Callable[[], Awaitable[bool]] = always,
     ) -> None:
         self.url = url
@@ -103,10 +115,10 @@ class Connection:
         self.is_leaving = False  # the node is stopping, and ignores new jobs
         self.room = asyncio.Semaphore(UNDER_WAY_MAX)
         self._link = link
+        self._socket = socket
         self._heard = heard
         self._has_room = has_room
         self._ahead_bytes = 0
-        self._frames = Frames()
         self._ids = itertools.count(1)
         # Pending requests, oldest first.
         self._waiting: list[tuple[str, asyncio.Future[Message]]] = []
@@ -119,7 +131,7 @@ class Connection:
         cls, nodes: Nodes, url: str, heard: Callable[[Message], Awaitable[Any]],
         has_room: Callable[[], Awaitable[bool]],
     ) -> Connection:
-        return cls(await nodes.upgrade(f"{url}/v1/connect"), url, heard, has_room)
+        return cls(*await nodes.upgrade(f"{url}/v1/connect"), url, heard, has_room)
 
     # --- Sending requests ---
 
@@ -127,7 +139,7 @@ class Connection:
         """Sends a message, encoded by said(), to which there is no answer. Does nothing if the
         connection has ended."""
         if self.fault is None:
-            self._link.writer.write(frame(TEXT, text))
+            self._link.writer.write(self._socket.text(text))
 
     def ask(
         self, kind: str, members: Mapping[str, Any],
@@ -182,7 +194,7 @@ class Connection:
     def close(self, why: AuroraError | None = None) -> None:
         """Closes the connection. Pending requests fail with this error, or with AuroraStopped."""
         if self.fault is None:
-            self._link.writer.write(close_frame(NORMAL))
+            self._link.writer.write(self._socket.close())
             self._end(why or AuroraStopped(f"{self.url}: stopped"))
             self.task.cancel()
 
@@ -201,27 +213,28 @@ class Connection:
         """Reads the next data. If the node is silent, sends a heartbeat, and closes the connection
         if there is still no answer."""
         asking = self._loop.call_later(QUIET_S, self.ask, "heartbeat", {})
-        silent = AuroraTimeout(f"{self.url}: no response for {2 * QUIET_S:g} s")
-        leaving = self._loop.call_later(2 * QUIET_S, self.close, silent)
+        leaving = self._loop.call_later(2 * QUIET_S, self._give_up)
         try:
             return await self._link.reader.read(READ_BYTES)
         finally:
             asking.cancel()
             leaving.cancel()
 
+    def _give_up(self) -> None:
+        self.close(AuroraTimeout(f"{self.url}: no response for {2 * QUIET_S:g} s"))
+
     async def _serve(self) -> None:
         try:
-            while self._frames.ended is None:
+            while self._socket.ended is None:
                 data = await self._read()
                 if not data:
                     raise AuroraUnavailable(f"{self.url}: the connection to the node was lost")
-                texts = self._frames.feed(data)
+                texts = self._socket.feed(data)
                 self._answer()
-                for text in texts:
-                    await self._take(_message_of(text, self.url))
+                await self._take(texts)
                 await self._wait_for_program(len(data))
-            kind = Unheard if self._frames.code == RESTART else AuroraUnavailable
-            self._end(kind(f"{self.url}: {self._frames.ended}"))
+            kind = Unheard if self._socket.code == RESTART else AuroraUnavailable
+            self._end(kind(f"{self.url}: {self._socket.ended}"))
         except Exception as error:
             self._answer()
             self._end(explained(error, self.url))
@@ -233,7 +246,7 @@ class Connection:
         the node would close the connection after 20 s. Sends unsolicited pongs (RFC 6455, section
         5.5.3), because the node's ping may be stuck behind other unread messages."""
         while not (self._link.writer.is_closing() or await self._has_room()):
-            self._link.writer.write(frame(PONG, b""))
+            self._link.writer.write(self._socket.pong())
             if self._ahead_bytes + size <= AHEAD_MAX_BYTES:
                 self._ahead_bytes += size
                 return
@@ -241,17 +254,25 @@ class Connection:
 
     def _answer(self) -> None:
         """Sends pongs, and the answer to a close frame."""
-        if self._frames.replies:
-            self._link.writer.write(self._frames.replies)
-            self._frames.replies = b""
+        if replies := self._socket.output():
+            self._link.writer.write(replies)
 
-    async def _take(self, message: Message) -> None:
-        """Handles a message. Only logs errors, so that the connection survives messages that a
-        newer release has changed."""
-        try:
-            await self._hear(message)
-        except Exception:
-            log.exception("%s: skipped a message of type %r", self.url, message.get("type"))
+    async def _take(self, texts: list[str]) -> None:
+        """Parses and handles messages. Only logs a handler's errors, so that the connection
+        survives messages that a newer release has changed."""
+        for text in texts:
+            message = _message_of(text, self.url)
+            try:
+                if message.get("type") != "message":
+                    await self._hear(message)
+                    continue
+                # If a peer's message has an id (the field `message`), the node keeps it, and may
+                # send it again, until message["confirm"]() is called.
+                if "message" in message:
+                    message["confirm"] = Delivery(self, message["message"])
+                await self._heard(message)
+            except Exception:
+                log.exception("%s: skipped a message of type %r", self.url, message.get("type"))
 
     async def _hear(self, message: Message) -> None:
         kind = str(message.get("type"))
@@ -277,10 +298,6 @@ class Connection:
             if waiting is not None:
                 waiting.set_exception(Unheard(f"{self.url}: the node is shutting down"))
         else:
-            # If a peer's message has an id (the field `message`), the node keeps it, and may send
-            # it again, until message["confirm"]() is called.
-            if kind == "message" and "message" in message:
-                message["confirm"] = Delivery(self, message["message"])
             await self._heard(message)
 
     async def _hear_part(self, name: str, message: Message) -> None:

@@ -19,6 +19,7 @@ from .exits import has_exited, release_loops
 from .handlers import check_handler, complete
 from .inbox import Inbox, Outcome, Turn, current_id
 from .loop import now_s
+from .websocket import check_installed
 
 T = TypeVar("T")
 
@@ -234,6 +235,8 @@ class Hearer:
             check_handler("callback", callback)
         elif not callable(callback):
             raise AuroraArgumentError(f"callback: {callback!r} is not callable")
+        if name in ("on_message", "on_connection"):
+            check_installed()
         self._callbacks.listed[name].append((callback, is_once))
         self._hears(name)
         return callback

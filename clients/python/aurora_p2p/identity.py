@@ -9,6 +9,7 @@ identically.
 from __future__ import annotations
 
 import contextlib
+import functools
 import json
 import os
 import pathlib
@@ -234,15 +235,24 @@ def _read_seed(path: pathlib.Path) -> bytes:
 # --- Signing registrations ---
 
 
-def json_text(field: str, value: Any, default: Any = None) -> str:
+@functools.lru_cache(None)
+def _encoder(default: Any) -> json.JSONEncoder:
+    """json.dumps() would create an encoder for each value."""
+    return json.JSONEncoder(
+        separators=(",", ":"), ensure_ascii=False, allow_nan=False, default=default
+    )
+
+
+def json_text(field: str, value: Any) -> str:
+    """Like json_bytes(), but returns a string."""
+    return json_bytes(field, value).decode("utf-8")
+
+
+def json_bytes(field: str, value: Any, default: Any = None) -> bytes:
     """Returns a value as JSON without spaces. Raises AuroraArgumentError if JSON or UTF-8 cannot
     represent it."""
     try:
-        text = json.dumps(
-            value, separators=(",", ":"), ensure_ascii=False, allow_nan=False, default=default
-        )
-        text.encode("utf-8")
-        return text
+        return _encoder(default).encode(value).encode("utf-8")
     except (TypeError, ValueError, RecursionError) as error:
         raise AuroraArgumentError(f"{field}: cannot be converted to JSON: {error}") from error
 

@@ -25,6 +25,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any, Awaitable, Callable, Literal
 
+from . import websocket
 from .arguments import DEFAULT_PORT
 from .confirmation import Confirmation, confirmation_in, write
 from .connection import Connection, Unheard
@@ -397,6 +398,9 @@ class Life:
         AuroraArgumentError for a peer that nodes would refuse."""
         if self._registration.is_described:
             await self._registration.words()
+        if not websocket.IS_INSTALLED and not self.is_kept:
+            log.warning("%s: sending heartbeats over HTTP, so the peer stays listed for its TTL "
+                        "after a crash. %s", self._registration.peer_id, websocket.MISSING)
         self.is_kept = True
         if self.state == "ended":
             self._become("starting", "by start_heartbeat()")
@@ -414,6 +418,7 @@ class Life:
         AuroraError."""
         if self.state == "ending":
             raise AuroraStopped("stopped")
+        websocket.check_installed()
         self._is_used = True
         self.is_kept = self.is_kept or self.is_made
         self._resume()

@@ -21,6 +21,7 @@ from .nodes import Message, Nodes
 from .receiving import ReceivedMessage, Receiver
 from .registration import Registration
 from .signatures import sign
+from .websocket import check_installed
 
 Hearer = Callable[[Optional[str], Any], Any]
 
@@ -110,6 +111,7 @@ class Messenger(Finder):
         """Returns the validated timeout."""
         seconds = timeout if timeout in (None, 0) else arguments.seconds("timeout", timeout)
         if not self._receiver.is_active and not self._receiver.is_closed:
+            check_installed()
             self._receiver.is_active = True
             self._hears("on_message")
         return seconds

@@ -7,7 +7,6 @@ The time and size of each answer are limited. All failures are raised as AuroraE
 from __future__ import annotations
 
 import asyncio
-import base64
 import contextlib
 import copy
 import functools
@@ -16,7 +15,6 @@ import io
 import json
 import os
 import re
-import secrets
 import ssl
 import time
 import urllib.parse
@@ -35,12 +33,12 @@ from .errors import (
     redacted,
     too_old,
 )
-from .identity import json_text
+from .identity import json_bytes
 from .loop import closed_on_error, wait_for
 from .node_order import NodeOrder
 from .route import HEAD_MAX_BYTES, Link, host_of, tls_context
 from .version import __version__
-from .websocket import digest_of
+from .websocket import WebSocket
 
 T = TypeVar("T")
 Params = Sequence[tuple[str, str]]
@@ -179,7 +177,7 @@ class Reply:
         line = STATUS.match(head)
         if line is None:
             raise AuroraProtocolError(f"the response is not HTTP: {head[:60]!r}")
-        self.link = link
+        self.link, self.head = link, head
         self.status = int(line.group(2))
         self.headers = http.client.parse_headers(io.BytesIO(head[line.end() :]))
         self._is_chunked = self.headers.get("Transfer-Encoding", "").lower() == "chunked"
@@ -382,7 +380,7 @@ class Nodes:
     ) -> dict[str, Any]:
         """Sends a request, and returns the answer of the first node that succeeds, as converted by
         `read`. With `only`, tries no other node than that. Raises AuroraError."""
-        data = b"" if body is None else json_text("registration", body).encode("utf-8")
+        data = b"" if body is None else json_bytes("registration", body)
         headers = {} if token is None else {"Authorization": f"Bearer {token}"}
         if body is not None:
             headers["Content-Type"] = "application/json"
@@ -459,22 +457,19 @@ class Nodes:
                 raise AuroraProtocolError(f"{url}: returned {kind[:60]!r}, not text/event-stream")
         return Stream(reply, url)
 
-    async def upgrade(self, url: str) -> Link:
+    async def upgrade(self, url: str) -> tuple[Link, WebSocket]:
         """Opens a WebSocket. Raises AuroraError, or NoWebSocket if the node answers, but not with
         one."""
-        key = base64.b64encode(secrets.token_bytes(16)).decode()
-        reply = await self._begun(url, {
-            "Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13",
-            "Sec-WebSocket-Key": key,
-        })  # fmt: skip
-        if reply.status != 101 or reply.headers["Sec-WebSocket-Accept"] != digest_of(key):
+        socket = WebSocket()
+        reply = await self._begun(url, socket.request_headers())
+        if reply.status != 101 or not socket.accept(reply.head):
             reply.link.close()
             if reply.status == 401 and self.token.path:
                 raise AuroraRefused(url, 401, "access token: missing, expired or revoked")
             is_for_now = reply.status in (429, 503)  # the node is busy, starting or stopping
             kind = AuroraUnavailable if is_for_now else NoWebSocket
             raise kind(f"{url}: returned {reply.status} instead of opening a WebSocket")
-        return reply.link
+        return reply.link, socket
 
     async def _begun(self, url: str, headers: dict[str, str]) -> Reply:
         link = Link(url)

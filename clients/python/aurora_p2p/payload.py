@@ -7,7 +7,7 @@ import json
 from typing import Any, NamedTuple
 
 from .errors import AuroraArgumentError
-from .identity import json_text
+from .identity import json_bytes
 from .transfer_sender import bytes_of, copy_description
 
 SMALL_MAX_BYTES = 32 * 1024  # with its description, a frame fits in one message of any browser
@@ -39,7 +39,7 @@ def encode_payload(data: Any, description: Any = None) -> Payload:
     if getattr(data, "shape", None) == () and hasattr(data, "item"):
         data = data.item()  # NumPy's numbers are also buffers, and would arrive as bytes
     if isinstance(data, JSON_TYPES):
-        return Payload(memoryview(json_text("data", data, _plain).encode()), True, description)
+        return Payload(memoryview(json_bytes("data", data, _plain)), True, description)
     try:
         memoryview(data).release()
     except (TypeError, ValueError, BufferError):

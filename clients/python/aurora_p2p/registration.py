@@ -14,7 +14,7 @@ from typing import Any, Sequence
 from . import arguments
 from .confirmation import Wait
 from .errors import AuroraArgumentError, log
-from .identity import Identity, check_peer, json_text, signed
+from .identity import Identity, check_peer, json_bytes, json_text, signed
 from .loop import aside
 
 DEFAULT_TTL_S = 300
@@ -112,7 +112,7 @@ class Registration:
         added to the metadata, so that lists show a worker, unless the metadata has that key or no
         room. Raises AuroraArgumentError if nodes would refuse the registration."""
         marked = {**self.metadata, "jobs": jobs}
-        own, total = (len(json_text("metadata", one).encode()) for one in (self.metadata, marked))
+        own, total = (len(json_bytes("metadata", one)) for one in (self.metadata, marked))
         if jobs > 0 and "jobs" not in self.metadata and not own <= SMALL_METADATA_BYTES < total:
             with contextlib.suppress(AuroraArgumentError):
                 return await self._words(ttl_s, marked)

@@ -1,135 +1,143 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Encodes and decodes WebSocket frames (RFC 6455) for a client, without doing any I/O itself.
+"""Adapts the sans-I/O layer of the package `websockets` to nodes, which send only text.
 
-It supports only what nodes use: text messages, no extensions, no subprotocols.
+Its asyncio client would open the connection itself, without the proxy and TLS rules of route.py.
 """
 
 from __future__ import annotations
 
-import base64
-import hashlib
-import secrets
-import struct
+import contextlib
+import logging
 
-from .errors import AuroraProtocolError
+from .errors import AuroraProtocolError, AuroraUnavailable
 
-GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"
+try:
+    from websockets import client
+    from websockets.frames import Frame, Opcode
+    from websockets.uri import parse_uri
+
+    # Before websockets 11, the class had another name.
+    ClientProtocol = getattr(client, "ClientProtocol", None) or client.ClientConnection
+    TEXT, CONTINUATION, BINARY = Opcode.TEXT, Opcode.CONT, Opcode.BINARY
+    IS_INSTALLED = True
+except (ImportError, AttributeError):
+    IS_INSTALLED = False
+
+MISSING = ("WebSockets need the package websockets, 10.4 or later: "
+           "apt-get install python3-websockets, or pip install websockets")  # fmt: skip
 # Maximum size of received messages. Even the longest valid ones, pages of a snapshot, are much
 # smaller.
 MESSAGE_MAX_BYTES = 4 * 1024 * 1024
-CONTROL_MAX_BYTES = 125
+# Longer messages are sent in fragments. Without the package's C extension, as on Debian 12, masking
+# copies a frame several times, and the C library maps new memory for each copy of 128 KiB or more.
+FRAGMENT_BYTES = 96 * 1024
 
-CONTINUATION, TEXT, BINARY, CLOSE, PING, PONG = 0, 1, 2, 8, 9, 10
-
-NORMAL = 1000
-BROKEN_RULES, NOT_TEXT, NOT_UTF8, TOO_LARGE = 1002, 1003, 1007, 1009
+NORMAL, NOT_TEXT, NOT_UTF8 = 1000, 1003, 1007
+NO_CODE = 1005  # stands for a close frame without a code
 RESTART = 1012  # close code sent by a node that shuts down after answering all requests
 
-
-def digest_of(key: str) -> str:
-    """Returns the answer that a WebSocket server must give to this key. It proves that the server
-    understood the request."""
-    return base64.b64encode(hashlib.sha1((key + GUID).encode()).digest()).decode()
+# At the level DEBUG, the package logs frames, which contain tokens and the secrets of rooms.
+SILENT = logging.Logger(__name__, logging.CRITICAL)
 
 
-def frame(kind: int, payload: bytes) -> bytes:
-    """Returns a masked frame with a complete message or a control message."""
-    size = len(payload)
-    if size <= CONTROL_MAX_BYTES:
-        head = struct.pack(">BB", 0x80 | kind, 0x80 | size)
-    elif size < 1 << 16:
-        head = struct.pack(">BBH", 0x80 | kind, 0x80 | 126, size)
-    else:
-        head = struct.pack(">BBQ", 0x80 | kind, 0x80 | 127, size)
-    mask = secrets.token_bytes(4)
-    key = (mask * (size // 4 + 1))[:size]
-    # XOR everything as one large integer, which is much faster than a loop over bytes.
-    masked = int.from_bytes(payload, "big") ^ int.from_bytes(key, "big")
-    return head + mask + masked.to_bytes(size, "big")
+class PackageMissing(AuroraUnavailable):
+    """The package `websockets` is not installed. HTTP requests still work."""
+
+    may_succeed_elsewhere = False
 
 
-def close_frame(code: int, reason: str = "") -> bytes:
-    """Returns a close frame, which the node answers with its own."""
-    return frame(CLOSE, struct.pack(">H", code) + reason.encode()[: CONTROL_MAX_BYTES - 2])
+def check_installed() -> None:
+    """Raises PackageMissing."""
+    if not IS_INSTALLED:
+        raise PackageMissing(MISSING)
 
 
-class Frames:
-    """Parses received data. `replies` contains frames to send in return, such as pongs; the caller
-    sends them and clears it. `ended` is the reason why the connection has ended, and `code` is the
-    node's close code, or 0."""
+class WebSocket:
+    """The protocol state of one connection. Methods return the bytes that the caller must send.
+    `ended` is the reason why the connection has ended, and `code` is the node's close code, or 0.
+    The constructor raises PackageMissing."""
 
     def __init__(self, max_bytes: int = MESSAGE_MAX_BYTES) -> None:
-        self.replies = b""
+        check_installed()
         self.ended: str | None = None
         self.code = 0
-        self._max_bytes = max_bytes
-        self._rest = bytearray()
-        self._parts: bytearray | None = None  # fragments of an unfinished message
+        # The URI only provides the request line and `Host`, which the caller writes itself.
+        self._protocol = ClientProtocol(parse_uri("ws://node"), max_size=max_bytes, logger=SILENT)
+        self._fragments: bytearray | None = None  # of an unfinished message
+
+    def request_headers(self) -> dict[str, str]:
+        """Returns the headers that request the upgrade."""
+        headers = self._protocol.connect().headers.raw_items()
+        return {name: value for name, value in headers if name != "Host"}
+
+    def accept(self, response_head: bytes) -> bool:
+        """Returns True if this response completes the handshake."""
+        # Before websockets 11, a malformed response raises an exception, of any class.
+        with contextlib.suppress(Exception):
+            self._protocol.receive_data(response_head)
+        self._protocol.events_received()
+        return bool(self._protocol.state.name == "OPEN")
+
+    def text(self, data: bytes) -> bytes:
+        """Returns a message with this UTF-8 text. Like pong() and close(), returns nothing once the
+        connection has ended."""
+        if self.ended is not None:
+            return b""
+        if len(data) <= FRAGMENT_BYTES:
+            frame: bytes = Frame(TEXT, data).serialize(mask=True)  # faster than send_text()
+            return frame
+        return b"".join(
+            Frame(CONTINUATION if at else TEXT, data[at : at + FRAGMENT_BYTES],
+                  at + FRAGMENT_BYTES >= len(data)).serialize(mask=True)
+            for at in range(0, len(data), FRAGMENT_BYTES)
+        )  # fmt: skip
+
+    def pong(self) -> bytes:
+        if self.ended is None:
+            self._protocol.send_pong(b"")
+        return self.output()
+
+    def close(self) -> bytes:
+        if self.ended is None:
+            self.ended = "closed"
+            self._protocol.send_close(NORMAL)
+        return self.output()
+
+    def output(self) -> bytes:
+        """Returns what is waiting to be sent: after feed(), pongs and close frames."""
+        return b"".join(self._protocol.data_to_send())
 
     def feed(self, data: bytes) -> list[str]:
         """Parses received bytes, and returns the text messages that are now complete. Raises
-        AuroraProtocolError if they violate the protocol, and adds a close frame to `replies`."""
-        self._rest += data
-        texts: list[str] = []
-        while self.ended is None:
-            found = self._next()
-            if found is None:
-                break
-            kind, is_last, payload = found
-            if kind == PING:
-                self.replies += frame(PONG, payload)
-            elif kind == CLOSE:
-                self._close(payload)
-            elif kind != PONG:
-                texts += self._text(kind, is_last, payload)
+        AuroraProtocolError if they violate the protocol; output() then has a close frame."""
+        if self.ended is not None:
+            return []
+        self._protocol.receive_data(data)
+        texts = []
+        try:
+            for frame in self._protocol.events_received():
+                if frame.opcode is TEXT and frame.fin:
+                    texts.append(frame.data.decode())
+                elif frame.opcode is TEXT:
+                    self._fragments = bytearray(frame.data)
+                elif frame.opcode is CONTINUATION and self._fragments is not None:
+                    self._fragments += frame.data
+                    if frame.fin:
+                        texts.append(self._fragments.decode())
+                        self._fragments = None
+                elif frame.opcode is BINARY:
+                    raise self._fail(NOT_TEXT, "messages must be text")
+        except UnicodeDecodeError as error:
+            raise self._fail(NOT_UTF8, "a message is not valid UTF-8") from error
+        if (fault := self._protocol.parser_exc) is not None:
+            self.ended = str(fault)
+            raise AuroraProtocolError(f"WebSocket: {fault}") from fault
+        if (close := self._protocol.close_rcvd) is not None:
+            self.code = 0 if close.code == NO_CODE else close.code
+            self.ended = close.reason or (f"closed with {self.code}" if self.code else "closed")
         return texts
 
-    def _fault(self, code: int, reason: str) -> AuroraProtocolError:
+    def _fail(self, code: int, reason: str) -> AuroraProtocolError:
         self.ended = reason
-        self.replies += close_frame(code, reason)
+        self._protocol.fail(code, reason)
         return AuroraProtocolError(f"WebSocket: {reason}")
-
-    def _next(self) -> tuple[int, bool, bytes] | None:
-        """Removes and returns the next frame: kind, whether it ends its message, payload. Returns
-        None if the frame is incomplete."""
-        rest = self._rest
-        if len(rest) < 2:
-            return None
-        kind, is_last, size, at = rest[0] & 15, rest[0] >= 0x80, rest[1], 2
-        if rest[0] & 0x70 or kind not in (CONTINUATION, TEXT, BINARY, CLOSE, PING, PONG):
-            raise self._fault(BROKEN_RULES, "received an unknown frame type")
-        if size >= 0x80:
-            raise self._fault(BROKEN_RULES, "the server sent a masked frame")
-        if kind >= CLOSE and (size > CONTROL_MAX_BYTES or not is_last):
-            raise self._fault(BROKEN_RULES, "a control frame is too long or fragmented")
-        if size > CONTROL_MAX_BYTES:
-            form, at = (">H", 4) if size == 126 else (">Q", 10)
-            if len(rest) < at:
-                return None
-            (size,) = struct.unpack(form, rest[2:at])
-        if size + len(self._parts or b"") > self._max_bytes:
-            raise self._fault(TOO_LARGE, f"a message exceeds {self._max_bytes} bytes")
-        if len(rest) < at + size:
-            return None
-        payload = bytes(rest[at : at + size])
-        del rest[: at + size]
-        return kind, is_last, payload
-
-    def _close(self, payload: bytes) -> None:
-        reason = payload[2:].decode("utf-8", "replace")
-        self.code = int.from_bytes(payload[:2], "big")
-        self.ended = reason or (f"closed with {self.code}" if self.code else "closed")
-        self.replies += frame(CLOSE, payload[:2])
-
-    def _text(self, kind: int, is_last: bool, payload: bytes) -> list[str]:
-        if kind == BINARY:
-            raise self._fault(NOT_TEXT, "messages must be text")
-        if (kind == TEXT) != (self._parts is None):
-            raise self._fault(BROKEN_RULES, "the fragments of two messages are interleaved")
-        whole = self._parts or bytearray()
-        whole += payload
-        self._parts = None if is_last else whole
-        try:
-            return [whole.decode("utf-8")] if is_last else []
-        except UnicodeDecodeError as error:
-            raise self._fault(NOT_UTF8, "a message is not valid UTF-8") from error

@@ -18,7 +18,7 @@ from typing import Any, Callable, Mapping, NamedTuple, Optional
 
 from .connection import Connection, said
 from .errors import AuroraArgumentError, AuroraError, AuroraRefused, AuroraStopped, log
-from .identity import json_text
+from .identity import json_bytes
 from .loop import Changing, Loop, aside, wait_for
 from .nodes import Message
 from .registration import Registration
@@ -134,14 +134,14 @@ class Job(Changing):
         self._loop = loop
         # Size of our peer's id in JSON. The node adds it to each part, and counts it towards the
         # flow-control window.
-        self._named_bytes = len(json_text("peer_id", {"from": peer_id}).encode("utf-8")) - 1
+        self._named_bytes = len(json_bytes("peer_id", {"from": peer_id})) - 1
         self._said_bytes = 0  # bytes sent; only the job's thread writes this, so it needs no lock
         self._read_bytes = 0  # bytes read by the requester; only the event loop writes this
 
     def put(self, data: Any) -> Future[None]:
         """Sends a part of the answer. The returned future resolves when the next part may be sent.
         Raises AuroraError."""
-        text = json_text("data", _replied(data)).encode("utf-8")
+        text = json_bytes("data", _replied(data))
         size = len(text) + self._named_bytes
         if size > UNREAD_MAX_BYTES:
             raise AuroraArgumentError(f"data: a part exceeds {UNREAD_MAX_BYTES} bytes of JSON")

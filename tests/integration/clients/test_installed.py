@@ -61,6 +61,7 @@ def test_the_python_package(node, tmp_path):
         f"{URL}#subdirectory=clients/python", cwd=tmp_path)
     (metadata,) = (tmp_path / "packages").glob("*.dist-info")
     assert {"LICENSE", "NOTICE"} <= {file.name for file in metadata.rglob("*")}
+    assert "Requires-Dist: websockets" in (metadata / "METADATA").read_text()
     environment = {**os.environ, "PYTHONPATH": str(tmp_path / "packages")}
     said = run(SYSTEM_PYTHON, "-c", WORKS, node.url(""), cwd=tmp_path, env=environment)
     assert said.strip() == "['python']"

@@ -10,9 +10,10 @@ import time
 
 import pytest
 import websockets
+from websockets.utils import accept_key
 
 from harness import wait_until
-from python_stage import aside, clients_with, no_thread_is_left, takes
+from python_stage import aside, clients_with, no_thread_is_left, says, takes
 from aurora_p2p import (
     AsyncAuroraP2PClient,
     AuroraArgumentError,
@@ -23,10 +24,9 @@ from aurora_p2p import (
     AuroraStopped,
     AuroraUnavailable,
 )
-from aurora_p2p import websocket
 from aurora_p2p.connection import Connection
 from aurora_p2p.nodes import Nodes, NoWebSocket
-from aurora_p2p.websocket import BINARY, CLOSE, CONTINUATION, PING, PONG, TEXT, Frames
+from aurora_p2p.websocket import FRAGMENT_BYTES, WebSocket
 
 pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
 
@@ -359,7 +359,7 @@ def test_frames_are_those_of_the_standard():
         async def hear(message):
             heard.append(message)
 
-        connection = Connection(await Nodes([url], True, 5, None).upgrade(url), url, hear)
+        connection = Connection(*await Nodes([url], True, 5, None).upgrade(url), url, hear)
         with pytest.raises(AuroraArgumentError):
             connection.ask("say", {"text": "x" * 2**21})
         receipts = [connection.ask("say", {"text": text[:60000]}) for text in texts]
@@ -389,7 +389,7 @@ def test_the_events_of_two_watches_are_not_mixed_up():
                 await socket.send('{"type":"resumed"}')
 
     async def watch_twice(url):
-        connection = Connection(await Nodes([url], True, 5, None).upgrade(url), url, print)
+        connection = Connection(*await Nodes([url], True, 5, None).upgrade(url), url, print)
         watch = connection.watch([])
         assert (await watch.read(5))[0]["type"] == "resumed"
         watch.close()
@@ -407,6 +407,36 @@ def test_the_events_of_two_watches_are_not_mixed_up():
     end()
 
 
+@pytest.mark.parametrize("size", [FRAGMENT_BYTES, FRAGMENT_BYTES + 1, 2 * FRAGMENT_BYTES])
+def test_long_message_arrives_whole(size):
+    text, said = "x" * (size % 3) + "\u20ac" * (size // 3), []
+
+    async def play(socket):
+        said.append(await socket.recv())
+
+    async def talk(url):
+        connection = Connection(*await Nodes([url], True, 5, None).upgrade(url), url, print)
+        connection.say(text.encode())
+        await connection.task
+
+    url, end = serve(play)
+    asyncio.run(talk(url))
+    end()
+    assert said == [text]
+
+
+CONTINUATION, TEXT, BINARY, CLOSE, PING, PONG = 0, 1, 2, 8, 9, 10
+UPGRADED = ("HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
+            "Sec-WebSocket-Accept: {}\r\n\r\n")  # fmt: skip
+
+
+def opened(**options):
+    socket = WebSocket(**options)
+    digest = accept_key(socket.request_headers()["Sec-WebSocket-Key"])
+    assert socket.accept(UPGRADED.format(digest).encode())
+    return socket
+
+
 def frame_of_server(kind, payload, is_last=True):
     size = len(payload)
     length = bytes([size]) if size < 126 else b"\x7e" + size.to_bytes(2, "big")
@@ -421,11 +451,13 @@ def test_frames_may_come_in_any_pieces():
         + frame_of_server(TEXT, b"too late")
     )
     for cut in range(len(data)):
-        frames = Frames()
+        frames = opened()
         assert frames.feed(data[:cut]) + frames.feed(data[cut:]) == ["\u00fc", "x" * 300]
         assert frames.ended == "going"
-        pong, close = frames.replies[:7], frames.replies[7:]
-        assert pong[:2] == b"\x8a\x81" and close[:2] == b"\x88\x82"
+        replies = frames.output()
+        pong, close = replies[:7], replies[7:]
+        assert pong[:2] == b"\x8a\x81" and close[0] == 0x88
+        assert frames.text(b"late") == frames.pong() == frames.close() == b""
         assert pong[6] ^ pong[2] == ord("p"), "masked"
 
 
@@ -444,22 +476,18 @@ def test_frames_may_come_in_any_pieces():
     (b"\x81\x7f\xff\xff\xff\xff\xff\xff\xff\xff", 1009),
 ])
 def test_what_breaks_the_rules_has_its_close(data, code):
-    frames = Frames(max_bytes=1000)
+    frames = opened(max_bytes=1000)
     with pytest.raises(AuroraProtocolError):
         frames.feed(data)
-    reply = frames.replies
+    reply = frames.output()
     assert reply[0] == 0x80 | CLOSE
     assert int.from_bytes(reply[6:8], "big") ^ int.from_bytes(reply[2:4], "big") == code
     assert frames.feed(frame_of_server(TEXT, b"more")) == []
 
 
-def test_an_answer_counts_only_with_the_digest_of_the_question(server, monkeypatch):
-    monkeypatch.setattr(websocket, "GUID", "another standard's")
-
-    async def play(socket):
-        await socket.wait_closed()
-
-    url, end = serve(play)
+@pytest.mark.parametrize("head", [UPGRADED.format(accept_key("another key")),
+                                  "HTTP/1.1 101 Switching Protocols\r\nno colon\r\n\r\n"])
+def test_an_answer_counts_only_with_the_digest_of_the_question(server, head):
+    url = server(says(head.encode())).url
     with pytest.raises(NoWebSocket):
         asyncio.run(Nodes([url], True, 5, None).upgrade(url))
-    end()
