@@ -222,19 +222,17 @@ pid_t new_node_try(const struct new_node *node)
     auto_free char *beside = program_beside("aurora-node");
     /* Under its real name, the stopped node would free that name for the next invited machine. */
     auto_free char *name = memory_format("%.32s-new", node->name);
-    const char *words[21] = {access(beside, X_OK) == 0 ? beside : "aurora-node",
+    const char *words[19] = {access(beside, X_OK) == 0 ? beside : "aurora-node",
                              "--test-run",
                              "--config",
                              node->config_file,
-                             "--data",
-                             node->folder,
                              "--name",
                              name,
                              "--http",
                              "127.0.0.1:0",
                              "--log-level",
                              "error"};
-    size_t count = 12;
+    size_t count = 10;
     for (size_t i = 0; i < sizeof binds / sizeof *binds && text != NULL; i++) {
         if (strstr(text, binds[i][0]) == NULL)
             continue;
