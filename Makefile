@@ -130,14 +130,17 @@ $(BUILD)/commit: FORCE | packages
 
 # Files that are embedded in the node, as URL=FILE. The generated source contains an ETag for each,
 # so it changes whenever one of them does, which triggers a rebuild.
-SERVED := $(wildcard $(foreach f,*.js *.d.ts *.wasm pages/*,clients/web/$(f)))
-ENTRIES := clients/web/aurora.js clients/web/aurora_room.js
+BUNDLED := $(addprefix clients/web/,aurora.js aurora_room.js pages/try.js)
+SERVED  := $(wildcard $(addprefix clients/web/,\
+    aurora_wasm_client.js ice.js *.d.ts pages/*.css pages/*.svg))
+WEB_MODULES := $(wildcard clients/web/*.js clients/web/pages/*.js)
 bundle_of = $(patsubst clients/web/%.js,$(BUILD)/%.bundle.js,$(1))
-BUNDLES := $(call bundle_of,$(ENTRIES))
-EMBED  := $(foreach f,$(filter-out $(ENTRIES),$(SERVED)),/$(f)=$(f)) \
-    $(foreach f,$(ENTRIES),\
-        /$(f)=$$(b=$(call bundle_of,$(f)); [ -e $$b ] && echo $$b || echo $(f))) \
-    /sim=$(BUILD)/sim.html /=$(BUILD)/console.html
+BUNDLES := $(call bundle_of,$(BUNDLED))
+as_they_are = $(foreach f,$(1),/$(f)=$(f))
+# A build without esbuild has no bundles, so its nodes serve the modules that those would contain.
+EMBED  := $(call as_they_are,$(SERVED)) /sim=$(BUILD)/sim.html /=$(BUILD)/console.html \
+    $$(ls $(BUNDLES) >/dev/null 2>&1 && echo $(foreach f,$(BUNDLED),/$(f)=$(call bundle_of,$(f))) \
+        || echo $(call as_they_are,$(filter-out $(SERVED),$(WEB_MODULES))))
 $(BUILD)/libaurora-node.a: $(BUILD)/node/pages_data.o
 $(BUILD)/node/pages_data.o: $(BUILD)/node/pages_data.c $(BUILD)/flags | packages
 	$(call say,CC)
@@ -149,16 +152,14 @@ $(BUILD)/console.html: $(wildcard clients/web/console/* clients/web/pages/*) \
 	    mv $@.new $@
 # Without esbuild there is no bundle, so each build tries again.
 ESBUILD ?= esbuild
-$(BUNDLES): $(BUILD)/%.bundle.js: $(wildcard clients/web/*.js) node/daemon/app/bundle.sh NOTICE \
-    | packages
+$(BUNDLES): $(BUILD)/%.bundle.js: $(WEB_MODULES) node/daemon/app/bundle.sh NOTICE | packages
 	$(call say,BUNDLE)
 	$(Q)mkdir -p $(@D) && node/daemon/app/bundle.sh $(call quoted,$(ESBUILD)) clients/web/$*.js $@
 $(BUILD)/node/pages_data.c: $(SERVED) $(BUNDLES) $(BUILD)/sim.html $(BUILD)/console.html FORCE
 	@mkdir -p $(@D); node/daemon/app/embed.sh $(@D)/packed $(EMBED) > $@.new && \
 	    { cmp -s $@.new $@ && rm $@.new || mv $@.new $@; }
 
-# The npm package with the web client. Its files are only copied, not compiled. aurora.wasm is from
-# release 0.1.0, for open pages whose client was loaded before the node was upgraded.
+# The npm package with the web client. Its files are only copied, not compiled.
 PACKAGE   := $(patsubst clients/%,$(BUILD)/%,\
     $(filter-out %/console %/pages,$(wildcard clients/web/*)))
 all: web

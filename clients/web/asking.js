@@ -171,7 +171,7 @@ export class Asking extends Groups {
           if (error.isUnheard) continue;
           const failure = deadline.failureOf(error);
           if (lost && /^(busy|nobody)$/.test(failure.code)) throw lost;
-          /* Nodes of release 1.2.0 refuse to continue a job, which is then lost. */
+          /* A job that the next node refuses to continue is lost. */
           const isVain = question.ticket && !isEnd(failure) && failure.code !== 'aborted';
           if (!isVain && (!isNodeFault(failure) || failure.code === 'unavailable')) throw failure;
           if (socket)

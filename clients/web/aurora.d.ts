@@ -16,8 +16,6 @@ export type PeerChannel = Browser<'RTCDataChannel'> & TransferMethods & {
   /** True if the other end has proved that it holds the private key of its `ed25519:` ID. */
   isVerified?: boolean;
 };
-type CompiledModule =
-  typeof globalThis extends { WebAssembly: { Module: { prototype: infer Type } } } ? Type : object;
 
 /* --- Errors -------------------------------------------------------------------------------- */
 
@@ -27,8 +25,6 @@ export type AuroraErrorCode =
   /** Ed25519 is not available in WebCrypto: the page is not in a secure context, or the browser is
    * too old. */
   | 'no-identity'
-  /** WebAssembly is not available. Only early releases of the client throw this. */
-  | 'wasm'
   /** The node could not be reached, or the connection broke. */
   | 'unreachable'
   /** No response arrived in time. */
@@ -62,7 +58,7 @@ export type AuroraErrorCode =
   | 'negotiation-failed'
   /** The other side has cancelled the transfer. */
   | 'cancelled'
-  /** The other side's library is too old for this. */
+  /** The node, or the other peer's library, is too old. Upgrade it to Aurora 1.11.0 or later. */
   | 'unsupported'
   /** connect() with `verify`: the other end has not proved that it holds the ID's key. */
   | 'unverified'
@@ -791,8 +787,8 @@ export class DiscoveryClient extends Emitter<ClientEvents> {
   readonly registered: Promise<void>;
   /** Resolves when the peer is no longer registered. */
   readonly ended: Promise<void>;
-  /** Which nodes confirmed the client's last successful write. Null before the first one, and if
-   * the node is too old to report it. */
+  /** Which nodes confirmed the client's last successful write. Null before the first one, and with
+   * the original service. */
   readonly confirmation: Confirmation | null;
   readonly isRegistered: boolean;
   /** True while heartbeats are sent automatically: see startHeartbeat(). */
@@ -851,12 +847,12 @@ export class DiscoveryClient extends Emitter<ClientEvents> {
   send(peerId: string, data: unknown): Promise<void>;
   /**
    * Sends a queued message: the node keeps it until the recipient has acknowledged it, for up to 7
-   * days, so the recipient may be offline. Resolves with its id, or null from an early release.
+   * days, so the recipient may be offline. Resolves with its id.
    * `key` is an idempotency key of 1 to 128 bytes, random by default, and implies `wait`. If you
    * send the same peer a key again, it gets only the first message.
    */
   send(peerId: string, data: unknown, options: { wait: true; key?: string } | { key: string }):
-    Promise<{ message: string | null; state: string }>;
+    Promise<{ message: string; state: string }>;
   /** Sends a queued message if `wait` or `key` is set, and otherwise a direct one. */
   send(peerId: string, data: unknown, options: { wait?: boolean; key?: string }):
     Promise<{ message: string | null; state: string } | void>;
@@ -1030,37 +1026,5 @@ export class PeerWatch extends Emitter<WatchEvents> implements AsyncIterable<Wat
   [Symbol.asyncIterator](): AsyncGenerator<WatchEvent, void, void>;
   close(): void;
 }
-
-/* --- Descriptions -------------------------------------------------------------------------- */
-
-/** A peer's description, as it is signed. `metadata` is JSON text. */
-export interface Description {
-  peerId: string;
-  address: string;
-  port: number;
-  archetypes?: string[];
-  metadata?: string;
-  ttlSeconds: number;
-  peerVersion?: bigint | number;
-  /** Validated, but not signed. */
-  weight?: number;
-  /** @deprecated Has no effect. */
-  optional?: Record<string, string>;
-}
-
-/** Validates and encodes peer descriptions, exactly as nodes do. */
-export class Core {
-  static load(): Promise<Core>;
-  /** Throws `invalid` if a node would reject the description; `field` names the invalid field. */
-  check(peer: Description): void;
-  /**
-   * Returns the bytes to sign as `signed`, and the same bytes without the signing-domain prefix as
-   * `body`.
-   */
-  encode(peer: Description): { signed: Uint8Array; body: Uint8Array };
-}
-
-/** Does nothing. Kept for programs written for early clients, which needed a WebAssembly module. */
-export function loadFrom(source: ArrayBuffer | ArrayBufferView | CompiledModule): void;
 
 export {};

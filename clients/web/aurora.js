@@ -6,7 +6,6 @@ import { Peer } from './peer.js';
 import { registrationBody } from './query.js';
 
 export { DiscoveryClient } from './client.js';
-export { Core, loadFrom } from './core.js';
 export { AuroraError } from './error.js';
 export { Identity } from './identity.js';
 export { PeerWatch } from './watch.js';

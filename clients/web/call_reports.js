@@ -19,12 +19,10 @@ export async function isRelayed(connection) {
     .some((candidate) => candidate?.candidateType === 'relay' || candidate?.relayProtocol);
 }
 
-/** Sends nothing unless the node has announced support, because older nodes reply with an error
- * that looks like the response to another request.
- * @param {import('./socket.js').Socket | null | undefined} socket
+/** @param {import('./socket.js').Socket | null | undefined} socket
  * @param {import('./calls.js').Result} result */
 export async function reportCall(socket, result) {
-  if (!socket?.acceptsCallReports) return;
+  if (!socket) return;
   if (!('connection' in result)) {
     const reason = REASONS.get(result.error.code ?? '') ?? 'other';
     socket.say('call', { outcome: 'failed', reason });

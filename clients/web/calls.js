@@ -3,7 +3,7 @@
  *
  * A client has one established call with each peer. A new session replaces it only by connecting,
  * so that a late or repeated offer does no harm. */
-import { AuroraError, invalid } from './error.js';
+import { AuroraError, invalid, oldPeerError } from './error.js';
 import { IceServers } from './ice_servers.js';
 import { warnOfNames } from './query.js';
 import { RequestQueue } from './request_queue.js';
@@ -27,7 +27,7 @@ const UNFINISHED_PER_PEER_MAX = 2;
 /* Further calls wait without a connection, and replace those that are older than STALE_MS. */
 const QUEUED_MAX = 1024;
 const STALE_MS = 5000;
-/* Older clients do not mark a first offer, so only this memory identifies their ended sessions. */
+/* Ended sessions are remembered, so that a late copy of a first offer starts no new one. */
 const ENDED_MAX = 256;
 /* The `relays` of the sessions that one connect() tries. */
 const RELAY_ORDER = ['none', 'one', undefined];
@@ -349,10 +349,11 @@ export class Calls {
   }
 
   /** @param {string} peerId @param {Signal} signal @returns {string | null} */
-  #refusalOf(peerId, { session, description, round = 1 }) {
+  #refusalOf(peerId, { session, description, round }) {
     const { accepts, admit, hasWebRtc } = this.#environment;
     if (this.#closed) return END_CLOSED;
-    if (description?.type !== 'offer' || round > 1
+    if (description?.type === 'offer' && !round) return oldPeerError(peerId).message;
+    if (description?.type !== 'offer' || round !== 1
         || this.#ended.has(sessionKey(peerId, session, description))) return END_UNKNOWN_SESSION;
     if (hasWebRtc?.() === false) return 'WebRTC is not available';
     const isCrossing = [...this.#requests].some((request) => request.peerId === peerId);
@@ -421,11 +422,9 @@ export class Calls {
     call.receive(offer);
     if (this.#environment.admit) this.#awaitDecision(call, unfinished);
 
-    /* An older client would take any further offer of the previous session for a new call. */
-    const isOlder = offer.round === undefined;
-    const replaceable = (isOlder ? calls : unfinished).filter((other) => call.mayReplace(other));
-    const replaced = isOlder ? replaceable : replaceable.slice(0, 1 - UNFINISHED_PER_PEER_MAX);
-    for (const { negotiation } of replaced) negotiation.abandon();
+    const replaceable = unfinished.filter((other) => call.mayReplace(other));
+    for (const { negotiation } of replaceable.slice(0, 1 - UNFINISHED_PER_PEER_MAX))
+      negotiation.abandon();
   }
 
   /** How many calls are being set up, or wait for that. */

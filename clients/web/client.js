@@ -231,7 +231,7 @@ export class DiscoveryClient extends Working {
       throw invalid('key', `must be a string of 1 to ${KEY_MAX_BYTES} bytes`);
     const isQueued = wait || key !== undefined;
     const terms = isQueued ? { wait: true, key: key ?? randomKey() } : {};
-    const { message = null, state = 'delivered' } =
+    const { message, state } =
       await this.nodes.insist(() => this.reach(), (socket) => socket.send(peerId, data, terms));
     return isQueued ? { message, state } : undefined;
   }

@@ -6,6 +6,18 @@
  * identically. */
 import { invalid } from './error.js';
 
+/**
+ * @typedef {object} Description a peer, as it is signed
+ * @property {string} peerId
+ * @property {string} address
+ * @property {number} port
+ * @property {string[]} [archetypes]
+ * @property {string} [metadata] as JSON text
+ * @property {number} ttlSeconds
+ * @property {bigint | number} [peerVersion]
+ * @property {number} [weight] validated, but not signed
+ */
+
 const DOMAIN = 'aurora-v1:peer\0';
 const KIND = 8;
 
@@ -44,7 +56,7 @@ function checkText(field, text, mostBytes, pattern = /^[^\0-\x1f\x7f-\x9f]+$/) {
 
 /**
  * Throws `invalid` if a node would refuse the description.
- * @param {import('./aurora.js').Description} peer
+ * @param {Description} peer
  */
 export function check({ peerId, address, port, archetypes, metadata, ttlSeconds, peerVersion,
                         weight }) {
@@ -97,7 +109,7 @@ function packed(value) {
 /**
  * Returns the bytes that a self-certifying peer signs: `signed`, and `body`, which lacks the prefix
  * with the signing domain. Removes duplicate archetypes, as nodes do.
- * @param {import('./aurora.js').Description} peer
+ * @param {Description} peer
  */
 export function encode(peer) {
   check(peer);
@@ -108,27 +120,3 @@ export function encode(peer) {
   if (body.length - exempt > 1000) throw invalid('metadata', 'makes the record too large');
   return { signed: Uint8Array.from([...encoder.encode(DOMAIN), ...body]), body };
 }
-
-/* --- For programs written for earlier releases ----------------------------------------------- */
-
-/** check() and encode() as methods. Kept for programs written for earlier releases, which had to
- * load this object. */
-export class Core {
-  static async load() {
-    return new Core();
-  }
-
-  /** @param {import('./aurora.js').Description} peer */
-  check(peer) {
-    check(peer);
-  }
-
-  /** @param {import('./aurora.js').Description} peer */
-  encode(peer) {
-    return encode(peer);
-  }
-}
-
-/** Does nothing. Kept for programs written for clients before 1.3.0, which needed a WebAssembly
- * module. */
-export function loadFrom() {}

@@ -32,7 +32,7 @@ export class AuroraError extends Error {
     return true;
   }
 
-  /** A page that imports both the bundle and a source module has two copies of this class, and
+  /** A page that imports both aurora.js and aurora_room.js has two copies of this class, and
    * `instanceof` must accept the errors of either. Subclasses keep the usual rule.
    * @param {any} value */
   static [Symbol.hasInstance](value) {
@@ -47,7 +47,8 @@ export function redacted(url) {
 }
 
 /* Errors caused by the node, not by the request, so another node may succeed. */
-const NODE_FAULTS = new Set(['unreachable', 'timeout', 'too-large', 'nonsense', 'unavailable']);
+const NODE_FAULTS =
+  new Set(['unreachable', 'timeout', 'too-large', 'nonsense', 'unavailable', 'unsupported']);
 
 /** @param {unknown} error @returns {boolean} */
 export function isNodeFault(error) {
@@ -67,6 +68,15 @@ export function invalid(field, what) {
 export function faultOf(endpoint, code, what, more) {
   return new AuroraError(code, `${endpoint}: ${what}`, { ...more, endpoint });
 }
+
+/** @param {string} endpoint */
+export const oldNodeError = (endpoint) => new AuroraError('unsupported',
+  `the node at ${endpoint} is too old for this client; upgrade it to Aurora 1.11.0 or later`,
+  { endpoint });
+
+/** @param {string} peerId */
+export const oldPeerError = (peerId) => new AuroraError('unsupported',
+  `${peerId} runs a library that is too old; it needs Aurora 1.11.0 or later`, { peerId });
 
 /** @param {string} peerId */
 export const droppedError = (peerId) =>

@@ -18,19 +18,8 @@ const SEARCH_PAUSE = 10; /* after a search in vain, the next waits this many tim
 const POLL_MS = 1000; /* between requests for a complete list, while a watch has none */
 const IDLE_MS = 120000; /* a cached watch that is not used for this long is closed */
 
-const gradeOf = (peer) => (peer.health === 'unhealthy' ? 3 : peer.check_pending ? 2
-  : peer.status === 'orphaned' ? 1 : 0);
-
-/* Stands in for the filter `serving`, which nodes before 1.6.0 lack. */
-function bestOf(peers) {
-  const usable = peers.filter((peer) => !peer.maintenance && !peer.replaced);
-  const grade = usable.reduce((least, peer) => Math.min(least, gradeOf(peer)), Infinity);
-  return usable.filter((peer) => gradeOf(peer) === grade);
-}
-
 /* Returns a function that returns a random peer by weight, or null. It takes IDs to exclude. */
-function chooserOf(listed, areServing) {
-  const peers = areServing ? listed : bestOf(listed);
+function chooserOf(peers) {
   let total = 0;
   const sums = peers.map((peer) => (total += peer.weight ?? 1));
   return (exclude = []) => {
@@ -38,13 +27,18 @@ function chooserOf(listed, areServing) {
     const point = Math.random() * total;
     const peer = peers[sums.findIndex((sum) => point < sum)] ?? null;
     if (!peer || !exclude.includes(peer.peer_id)) return peer;
-    return chooserOf(peers.filter((one) => !exclude.includes(one.peer_id)), true)();
+    return chooserOf(peers.filter((one) => !exclude.includes(one.peer_id)))();
   };
 }
 
-async function listOf(nodes, filter) {
+/* An old node ignores the filter `serving`, and so lists unhealthy peers. The original service
+ * ignores it too, but knows no health. */
+const ignoresServing = ({ serving, peers }) =>
+  !serving && Array.isArray(peers) && peers.some((peer) => peer?.health !== undefined);
+
+async function listOf(nodes, filter, isFromOldNode) {
   const list = await nodes.ask({
-    path: `/discover${queryOf(filter)}`,
+    path: `/discover${queryOf(filter)}`, isFromOldNode,
     onTruncated: (body) => {
       body.isTruncated = true;
       console.warn(`aurora: discover: only the first ${body.peers?.length} peers are listed; ` +
@@ -55,7 +49,7 @@ async function listOf(nodes, filter) {
   throw faultOf(nodes.current, 'nonsense', 'the response has no list of peers');
 }
 
-/* Nodes before 1.9.0 ignore `sample`, so this requests their whole list, and samples it here. */
+/* The original service ignores `sample`, and returns its whole list, so this samples it again. */
 async function sampleOf(nodes, filter, sample) {
   const { limit = LIMIT_MAX } = filter;
   for (const [name, value, max] of [['sample', sample, SAMPLE_MAX], ['limit', limit, LIMIT_MAX]])
@@ -75,9 +69,10 @@ async function sampleOf(nodes, filter, sample) {
  * truncated list would be truncated at the other nodes too. */
 async function bestListOf(nodes, serving) {
   const filter = { limit: LIMIT_MAX, ...serving, withHealth: true };
-  const list = await listOf(nodes, filter), began = Date.now();
+  const list = await listOf(nodes, filter, ignoresServing), began = Date.now();
   if (list.complete !== false || list.isTruncated || began < nodes.nextSearchAt) return list;
-  const what = { ...nodes.options, path: `/discover${queryOf(filter)}`, timeoutMs: SEARCH_MS };
+  const what = { ...nodes.options, path: `/discover${queryOf(filter)}`, timeoutMs: SEARCH_MS,
+                 isFromOldNode: ignoresServing };
   const found = await Promise.any(nodes.order().slice(1).map(async (url) => {
     const other = await request(url, what);
     return Array.isArray(other.peers) && other.complete !== false ? { url, other }
@@ -106,7 +101,7 @@ class Pool {
     this.trusted = trusted;
     const watch = this.watch = new PeerWatch(nodes, filter, {}, signals);
     const poll = () => bestListOf(nodes, filter).then((list) => {
-      this.#polled = list.complete === false ? null : chooserOf(list.peers, list.serving);
+      this.#polled = list.complete === false ? null : chooserOf(list.peers);
     }, () => {});
     const tend = async () => {
       if ((this.idleMs += POLL_MS) >= IDLE_MS) watch.close();
@@ -116,15 +111,7 @@ class Pool {
       setIdleTimer(tend, POLL_MS);
     };
     setIdleTimer(tend, POLL_MS);
-    let failures = 0, last, wasOutage = false;
-    watch.on('state', ({ endpoint }) => {
-      wasOutage = Boolean(endpoint) && (endpoint === last || failures > 1);
-      [failures, last] = endpoint ? [0, endpoint] : [failures + 1, last];
-    });
-    watch.on('snapshot', () => {
-      this.#isCold = watch.isColdStart ?? (wasOutage || this.#isCold); /* nodes before 1.7.0 */
-      wasOutage = false;
-    });
+    watch.on('snapshot', () => { this.#isCold = watch.isColdStart; });
     watch.on('closed', ({ error }) => {
       this.#error = error;
       for (const wake of this.#waiting.splice(0)) wake();
@@ -158,7 +145,7 @@ class Pool {
     if (!this.#polled && watch.isComplete === null) return;
     const isComplete = watch.isComplete || this.#polled;
     const fresh = this.#polled
-      ?? (watch.chooser ??= chooserOf([...watch.peers.values()], watch.isServing));
+      ?? (watch.chooser ??= chooserOf([...watch.peers.values()]));
     this.#isCold &&= !(isComplete && fresh());
     if (isComplete && !this.#isCold) {
       this.choose = this.trusted = fresh;
@@ -223,7 +210,7 @@ export class Finder extends Emitter {
   }
 
   async get(path, { signal = this.closing.signal } = {}) {
-    return this.nodes.ask({ path, signal });
+    return this.nodes.ask({ path, signal, hasCustomPath: true });
   }
 
   health() {
@@ -241,7 +228,7 @@ export class Finder extends Emitter {
 
   async discover(wanted = null, options = {}) {
     const { sample: inFilter, ...filter } = filterOf(wanted, ['sample']);
-    /* Earlier releases ignored a second argument, such as the index that Array.map passes. */
+    /* The second argument may be the index that Array.map passes. */
     if (typeof options === 'object') warnOfNames(options ?? {}, ['sample']);
     const sample = options?.sample ?? inFilter ?? null;
     /* discovery_find_peers() returns only the fields of the original service. */
@@ -256,7 +243,7 @@ export class Finder extends Emitter {
     const filter = { ...given, exclude: [], serving: true }, key = queryOf(filter);
     if (!cached || this.closing.signal.aborted) {
       const list = await bestListOf(this.nodes, { ...filter, exclude });
-      return chooserOf(list.peers, list.serving)();
+      return chooserOf(list.peers)();
     }
     /* A list has only the peers of the best grade. If all are excluded, the next best come from a
      * second watch, to which the node applies the exclusions. It starts as soon as recent

@@ -32,9 +32,6 @@ const URGENT_MS = 1000;
 const URGENT_PERIOD_MS = 15000;
 /* Time between lookups of a peer that only its health check renews. */
 const LOOKUP_MS = 5000;
-const OLD_NODE = /^(0|1\.[01])\./;
-/* The error with which nodes older than 1.5.0 reject the parameter, without making the change. */
-const WAIT_UNKNOWN = 'wait: unknown query parameter';
 
 const bearer = (token) => (token ? { Authorization: `Bearer ${token}` } : {});
 const aborted = () => new AuroraError('aborted', 'the peer was deregistered in the meantime');
@@ -88,16 +85,16 @@ export class Life extends Peer {
   #become(state, reason, error = null) {
     if (state !== this.#state && (this.state !== 'ending' || state === 'ended')) {
       this.#state = state;
-      /* Do not call listeners for `*`: programs written for earlier releases do not expect this
-       * event. */
+      /* Listeners for `*` do not get this event, which would repeat the others. */
       this.emit('state', { state, reason, error }, 'state', ['state']);
     }
     for (const look of this.#waiting) look(error);
   }
 
   /* Resolves as soon as isSo() returns true. Rejects with the last error after `ms`, or if the
-   * state becomes `ended`. */
+   * state becomes `ended`. A limited wait also ends if every node is too old. */
   #until(isSo, ms = this.deadlineMs) {
+    const isHopeless = () => ms !== Infinity && this.nodes.needsUpgrade(this.#trouble);
     const reached = new Promise((resolve, reject) => {
       const end = (settle, value) => {
         clearTimer(timer);
@@ -107,11 +104,12 @@ export class Life extends Peer {
       const look = (error) => {
         if (isSo()) end(resolve);
         else if (this.state === 'ended') end(reject, error ?? aborted());
+        else if (isHopeless()) end(reject, this.#trouble);
       };
       const timer = setDeadline(() => end(reject, this.#trouble ?? new AuroraError(
         'timeout', `${this.peerId} is not registered after ${ms} ms`)), ms);
       this.#waiting.add(look);
-      if (isSo()) look(null);
+      if (isSo() || isHopeless()) look(null);
     });
     reached.catch(() => {}); /* prevent an "unhandled rejection" warning */
     return reached;
@@ -207,11 +205,9 @@ export class Life extends Peer {
     return asked;
   }
 
-  /* Sends a write over HTTP, and repeats it without `wait` if the node is too old for that. */
   #write(what) {
-    const send = (query) => this.nodes.ask({ ...what, path: what.path + query, isWrite: true });
-    return this.#confirm(this.#wait === undefined ? send('') : send(`?wait=${this.#wait}`)
-      .catch((error) => (error.message.endsWith(WAIT_UNKNOWN) ? send('') : Promise.reject(error))));
+    const query = this.#wait === undefined ? '' : `?wait=${this.#wait}`;
+    return this.#confirm(this.nodes.ask({ ...what, path: what.path + query, isWrite: true }));
   }
 
   /* Records which nodes have confirmed a write, and returns its response. */
@@ -439,17 +435,14 @@ export class Life extends Peer {
   }
 
   /* Returns true if another program that shares the peer has removed it on purpose, so that we must
-   * not register it again. In clusters with old nodes, always returns false, because these also
-   * report a removal when only one of the programs closes. */
+   * not register it again. */
   async #isEnded() {
-    const [{ events }, { members }] = await Promise.all(
-      [`/v1/why/${encodeURIComponent(this.peerId)}`, '/v1/members'].map((path) => this.get(path)));
-    return events.at(-1)?.reason === 'left'
-      && !members.some(({ release }) => OLD_NODE.test(release ?? '0.'));
+    const { events } = await this.get(`/v1/why/${encodeURIComponent(this.peerId)}`);
+    return events.at(-1)?.reason === 'left';
   }
 
-  /* Called when the node has lost the peer's lease, but the connection still works. Nodes before
-   * 1.9.0 send no reason. A public token may not use the routes that then provide it. */
+  /* Called when the node has lost the peer's lease, but the connection still works. It sends no
+   * reason if it has not learned one yet. */
   async #lost(socket, error, reason) {
     const isEnded = reason ? reason === 'left' : await this.#isEnded().catch(() => false);
     if (socket !== this.socket) return;
@@ -486,6 +479,7 @@ export class Life extends Peer {
     if (!this.hears('error', '*') && this.#trouble?.status !== error.status)
       console.warn(`aurora: ${this.peerId} is not registered: ${error.message}; retrying`);
     this.#trouble = error;
+    if (this.nodes.needsUpgrade(error)) for (const look of this.#waiting) look(error);
     return waitMs;
   }
 

@@ -2,10 +2,10 @@
 /* negotiation.js - the state machine that sets up one RTCPeerConnection, and keeps it working */
 import { CandidateBatches, isFirstOfType } from './candidates.js';
 import { compress, decompress } from './compression.js';
-import { AuroraError, droppedError, isNodeFault } from './error.js';
+import { AuroraError, droppedError, isNodeFault, oldPeerError } from './error.js';
 import { END_CLOSED, END_NEGOTIATION_FAILED, END_NO_PATH, END_UNKNOWN_SESSION, announcement,
-         candidatesOf, isOfLastRound, resolveExtensionIds, summarize, winsCollision,
-         withCheckPriority, withRole } from './signals.js';
+         candidatesOf, resolveExtensionIds, summarize, winsCollision, withCheckPriority, withRole }
+  from './signals.js';
 import { NamedTimers } from './timers.js';
 import { directionsOf, isLarge, isRefusal, recordStreams, reportTrackError } from './tracks.js';
 
@@ -56,9 +56,8 @@ const LOST_ADVICE = 'the connection was lost; a side may be offline, suspended o
  * 1. The sides complete one round of offer and answer at a time. An offer is repeated until it is
  *    answered, and a repeated offer gets the same answer. Candidates are repeated until there is a
  *    path. All repetition stops after DELIVERIES_MAX.
- * 2. Of two crossing offers, the caller's wins, or with an older client the larger ID's. An offer
- *    after the first is applied only with its answer, so dropping it needs no rollback, after which
- *    Chromium rejects Firefox's offers.
+ * 2. Of two crossing offers, the caller's wins. An offer after the first is applied only with its
+ *    answer, so dropping it needs no rollback, after which Chromium rejects Firefox's offers.
  * 3. A connection that loses its path restarts ICE with all relays, for up to RECOVERY_MS. The
  *    caller responds to the other side's restart with its own, because Firefox gives the offerer
  *    control of ICE, whereas Chromium leaves it with the caller.
@@ -79,8 +78,6 @@ export class Negotiation {
   connection = /** @type {any} */ (null);
   /** The other side's last accepted description. @type {Description | null} */
   remoteDescription = null;
-  /** False for clients before 1.10.0, which also repeat nothing. */
-  peerSendsRounds = false;
   /** What the other side has announced. @type {unknown[]} */
   peerFeatures = [];
   /** Why the session has ended. @type {AuroraError | null} */
@@ -266,29 +263,27 @@ export class Negotiation {
     else if (candidate?.candidate) this.#batches.add(candidate.toJSON());
   }
 
-  /** @param {Description} description @param {number | undefined} sentRound */
-  async #onDescription(description, sentRound) {
+  /** @param {Description} description @param {number | undefined} round */
+  async #onDescription(description, round) {
     if (this.state === 'ended') return;
     const received = summarize(description), last = summarize(this.remoteDescription);
     const isOffer = description.type === 'offer', next = this.#completedRounds + 1;
-    const local = /** @type {Description} */ (this.connection.localDescription);
-    const round = sentRound ?? next
-      - Number(isOfLastRound(description, this.#offer?.description, local, this.remoteDescription));
-    if (next === 1) this.peerSendsRounds = sentRound !== undefined;
-    const hasPriority = this.peerSendsRounds ? this.isCaller : this.winsCollision;
-    if (round < next) {
-      if (isOffer && sentRound === next - 1 && this.#answer)
+    if (round === undefined) {
+      const error = oldPeerError(this.peerId);
+      if (next === 1) this.end(error, error.message);
+    } else if (round < next) {
+      if (isOffer && round === next - 1 && this.#answer)
         this.#transmit([this.#answer, ...this.#candidates]);
     } else if (next > 1 && received.fingerprint !== last.fingerprint) {
       if (received.fingerprint && !this.#environment.transport.isProtected)
         this.abandon(END_UNKNOWN_SESSION);
     } else if (!isOffer) {
       if (round === next && this.#offer) await this.#onAnswer(this.#offer, description);
-    } else if (round > next || (this.#offer && (hasPriority || next === 1))) this.repeat();
-    else if (this.isCaller && this.peerSendsRounds && received.ufrag !== last.ufrag
-             && !this.#timers.has('tracks')) this.restart(); /* unless our offers are too large */
+    } else if (round > next || (this.#offer && this.isCaller)) this.repeat();
+    else if (this.isCaller && received.ufrag !== last.ufrag && !this.#timers.has('tracks'))
+      this.restart(); /* unless our offers are too large */
     else if (this.#awaitsChannel && received.ufrag === last.ufrag && next > 1)
-      this.#heldOffer = { session: this.session, description, round: sentRound };
+      this.#heldOffer = { session: this.session, description, round };
     else await this.#onOffer(description);
   }
 
@@ -313,7 +308,7 @@ export class Negotiation {
       this.#completeRound(restarts);
       this.#transmit([this.#answer]);
     };
-    if (restarts && this.#defersAnswers) {
+    if (restarts && this.#isFirefox) {
       const { sdp = '' } = await this.connection.createAnswer();
       send({ type: 'answer', sdp });
       await this.#awaitCandidate(round);
@@ -327,7 +322,7 @@ export class Negotiation {
     if (offer.round !== 1) await this.connection.setLocalDescription(offer.description);
     for (const [sender, streams] of this.#addedStreams) sender.setStreams?.(...streams);
     this.#needsOffer = false;
-    if (restarts && this.#defersAnswers) await this.#awaitCandidate(this.#completedRounds + 1);
+    if (restarts && this.#isFirefox) await this.#awaitCandidate(this.#completedRounds + 1);
     await this.#applyRemote(answer, restarts);
     if (offer.relays) this.#awaitPath();
     this.#completeRound(restarts);
@@ -359,11 +354,6 @@ export class Negotiation {
 
   get #isFirefox() {
     return summarize(this.connection.localDescription).isFirefox;
-  }
-
-  /** Clients before 1.10.0 would not expect the repeated answer. */
-  get #defersAnswers() {
-    return this.#isFirefox && this.peerSendsRounds;
   }
 
   /** Waits until the other side has sent a candidate of this restart, or has begun a later round.
@@ -398,9 +388,8 @@ export class Negotiation {
   /** The messages that the other side may still need. */
   get #outstanding() {
     const signals = this.#offer ? [this.#offer] : [];
-    const isFirstAnswer = this.state === 'connecting' && !this.peerSendsRounds;
     /* While a restart waits, a repeated offer stays queued, and cannot replace a lost answer. */
-    if (this.#answer && (isFirstAnswer || this.#onQueued || this.#unsent.has(this.#answer)))
+    if (this.#answer && (this.#onQueued || this.#unsent.has(this.#answer)))
       signals.unshift(this.#answer);
     const isSearching = (!this.#hasPath || this.#timers.has('search')) && !this.#needsRestart;
     return [...signals, ...this.#candidates.filter((one) => isSearching || this.#unsent.has(one))];
@@ -569,7 +558,7 @@ export class Negotiation {
 
   #endWithoutPath() {
     const error = this.noPathError();
-    /* A session with more relays follows, and an `end` would fail an older client's connect(). */
+    /* A session with more relays follows, and replaces this one without an `end`. */
     const hasSuccessor = this.state === 'connecting' && this.isCaller && this.relays;
     this.end(error, hasSuccessor ? undefined : error.message);
   }

@@ -57,6 +57,8 @@ export class Nodes extends Emitter {
   #failedAt = new Map();
   /** @type {Set<string>} the nodes in #failedAt whose failure does not count */
   #forgotten = new Set();
+  /** @type {Set<string>} the nodes whose last failure was that they are too old */
+  #tooOld = new Set();
   #workingSince = Infinity; /* since when `current` has worked without a failure */
   options;
   nextSearchAt = 0; /* when choose() may ask all nodes for a complete list again */
@@ -190,7 +192,13 @@ export class Nodes extends Emitter {
     this.#forgotten.delete(endpoint);
     this.#failedAt.delete(endpoint);
     this.#failedAt.set(endpoint, Date.now());
+    this.#tooOld[error?.code === 'unsupported' ? 'add' : 'delete'](endpoint);
     this.emit('failover', { endpoint, error });
+  }
+
+  /** Returns true if waiting cannot cure this error, because every node is too old. */
+  needsUpgrade(error) {
+    return error?.code === 'unsupported' && this.urls.every((url) => this.#tooOld.has(url));
   }
 
   /** Returns how long to wait after this many consecutive failures: a short random delay until all
@@ -207,7 +215,8 @@ export class Nodes extends Emitter {
    * other nodes would also refuse.
    * @param {{method?: string, path: string, body?: object|string, signal?: AbortSignal,
    *   headers?: Record<string, string>, mayBeEmpty?: boolean, isWrite?: boolean,
-   *   onTruncated?: (body: any) => void}} what
+   *   onTruncated?: (body: any) => void, isFromOldNode?: (body: any) => boolean,
+   *   hasCustomPath?: boolean}} what
    */
   ask(what) {
     return this.tokenFile?.use(() => this.#ask(what)) ?? this.#ask(what);
@@ -342,7 +351,7 @@ export class Nodes extends Emitter {
         return await say(socket);
       } catch (error) {
         const maySay = error.isUnheard || (isSafe && isNodeFault(error) && Date.now() < until);
-        if (!maySay) throw error;
+        if (!maySay || this.needsUpgrade(error)) throw error;
       }
       if (socket.isOpen) await pause(this.retryMs(this.urls.length), this.options.signal);
     }

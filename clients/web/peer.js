@@ -69,8 +69,8 @@ export class Peer extends Finder {
    * which signs nothing. */
   async #identify(wanted) {
     try {
-      /* `instanceof` would miss an Identity from another copy of identity.js, such as the source
-       * module beside the bundle, or that of another release. */
+      /* `instanceof` would miss an Identity from another copy of identity.js, as when a page
+       * loads the library from two nodes. */
       this.identity = typeof wanted.sign === 'function' ? wanted
         : await Identity.open(wanted === true ? undefined : wanted);
       this.peerId = this.identity.peerId;
@@ -179,7 +179,7 @@ export class Peer extends Finder {
     if (!given || 'jobs' in given) return words;
     const marked = { ...words, metadata: JSON.stringify({ ...given, jobs: this.jobsAtOnce }) };
     const [own, total] = [words, marked].map((one) => new Blob([one.metadata]).size);
-    if (own <= 512 && total > 512) return words; /* older nodes cannot read more */
+    if (own <= 512 && total > 512) return words; /* clusters limit larger metadata */
     try {
       if (this.isSelfCertified) encode({ ...marked, peerVersion: BigInt(Date.now()) });
       else check({ ...marked, address: marked.address ?? NO_ADDRESS });

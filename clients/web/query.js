@@ -24,7 +24,7 @@ export function metadataText(metadata) {
 
 /**
  * Returns the body of a registration. Inserts the metadata's text unchanged, because it is signed.
- * @param {Partial<import('./aurora.js').Description> & {signature?: string, check?: object,
+ * @param {Partial<import('./core.js').Description> & {signature?: string, check?: object,
  *   permanent?: boolean, healthReport?: object, fallbacks?: object}} peer
  */
 export function registrationBody(peer) {
@@ -56,7 +56,7 @@ export function checkNames(given, names) {
 }
 
 /**
- * Warns about unknown options. Earlier releases ignored them, so they cannot be errors.
+ * Warns about unknown options.
  * @param {object} given @param {string[]} names
  */
 export function warnOfNames(given, names) {

@@ -13,9 +13,6 @@ import { clearTimer, onAbort, setTimer } from './timers.js';
 const DELAY_MAX_S = 3600;
 export const DELAY_CAP_S = 300; /* of the default delay, as on the node */
 
-/** Nodes have /ack since 1.4.0, and /reject since 1.5.0. @param {any} error */
-const lacksRoute = (error) => [404, 405].includes(error?.status);
-
 /** See aurora.d.ts. */
 class ReceivedMessage {
   #receiver;
@@ -143,16 +140,12 @@ export class Receiver {
     this.#sockets.delete(id);
   }
 
-  /** Also uses HTTP, because nodes before 1.5.0 do not respond over the socket.
+  /** Also uses HTTP, which works when the socket has closed, and after close().
    * @param {string} id */
   async acknowledge(id) {
     this.#handled.add(id);
     this.#confirm(id);
-    try {
-      await this.#post('ack', { messages: [id] });
-    } catch (error) {
-      if (!lacksRoute(error)) throw error;
-    }
+    await this.#post('ack', { messages: [id] });
   }
 
   /** Prefers the socket, whose node must deliver the message again. Behind a load balancer, HTTP
@@ -161,21 +154,13 @@ export class Receiver {
     const id = String(fields.message), socket = this.#sockets.get(id);
     this.#sockets.delete(id);
     const delay = delaySeconds && Math.ceil(delaySeconds);
-    if (socket) {
-      const refusal = await socket.ask('reject', { message: id, delay })
-        .then(() => null, (error) => error);
-      if (!refusal) return;
-      if (refusal.status === 400) { /* the node is older than 1.5.0 */
-        if (!this.#isClosed) this.#retryLocally(socket, fields, delaySeconds);
-        return;
-      }
-    }
+    if (await socket?.ask('reject', { message: id, delay }).catch(() => null)) return;
     try {
       await this.#post('reject', { messages: [id], delay });
       this.#dropStaleCopy(fields);
     } catch (error) {
       if (socket && !this.#isClosed) this.#retryLocally(socket, fields, delaySeconds);
-      if (!lacksRoute(error)) throw error;
+      throw error;
     }
   }
 

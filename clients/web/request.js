@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* request.js - sends HTTP requests to a node, with limits on time and size */
 import { dispatcherFor } from './addresses.js';
-import { AuroraError, faultOf, invalid, redacted } from './error.js';
+import { AuroraError, faultOf, invalid, oldNodeError, redacted } from './error.js';
 import { isNode } from './host.js';
 import { clearTimer, onAbort, setDeadline } from './timers.js';
 
@@ -11,6 +11,8 @@ export const TIMEOUT_MS = 5000;
 export const ANSWER_MAX_BYTES = 16 << 20;
 /** Longer error messages from nodes are truncated. */
 const REASON_MAX_CHARS = 300;
+/* How old nodes refuse this library's query parameters and WebSocket messages. */
+const OLD_NODE_REFUSAL = /^((wait|serving): unknown query parameter|type: "\w+" is unknown)/;
 
 const HOST_AND_PORT = /^([\w.-]+|\[[\da-f:.]+\]):\d+(\/.*)?$/i;
 const HOST_ALONE = /^(localhost|[\w-]+(\.[\w-]+)+|\[[\da-f:.]+\])$/i;
@@ -162,10 +164,12 @@ const CODES = new Map([[401, 'forbidden'], [403, 'forbidden'], [409, 'conflict']
                        [408, 'unavailable'], [429, 'unavailable']]);
 
 /** Creates the error for an HTTP status of 300 or higher.
- * @param {any} response @param {any} said the JSON response, or null */
-export function refusalOf(response, said, endpoint) {
+ * @param {any} response @param {any} said the JSON response, or null
+ * @param {boolean} [hasCustomPath] whether the program has written the query */
+export function refusalOf(response, said, endpoint, hasCustomPath = false) {
   const status = response.status;
   const isOurs = typeof said?.error === 'string';
+  if (isOurs && !hasCustomPath && OLD_NODE_REFUSAL.test(said.error)) return oldNodeError(endpoint);
   const reason = isOurs ? said.error.slice(0, REASON_MAX_CHARS) : `status ${status}`;
   const seconds = Number(response.headers.get('Retry-After') ?? NaN);
   const retryAfterMs = seconds >= 0 ? seconds * 1000 : undefined;
@@ -186,7 +190,7 @@ function codeOf(status, said) {
  * @param {string} endpoint as returned by endpointOf()
  * @param {Deadline} deadline
  * @param {{method?: string, path: string, body?: object|string, headers?: Record<string, string>,
- *   maxBytes?: number, apiKey?: string|null}} request
+ *   maxBytes?: number, apiKey?: string|null, hasCustomPath?: boolean}} request
  */
 export async function responseOf(endpoint, deadline, request) {
   const { apiKey, body, headers, maxBytes, method, path } = request;
@@ -205,7 +209,7 @@ export async function responseOf(endpoint, deadline, request) {
     if (error instanceof AuroraError && !deadline.why) return null;
     throw error;
   });
-  throw refusalOf(response, said, endpoint);
+  throw refusalOf(response, said, endpoint, request.hasCustomPath);
 }
 
 /* Returns the confirmation of a write and its warning, which /register has only in its headers. */
@@ -224,7 +228,8 @@ function confirmationIn(headers) {
  * Sends a request and returns the response, a JSON object.
  * @param {string} endpoint
  * @param {Parameters<typeof responseOf>[2] & {timeoutMs?: number, signal?: AbortSignal,
- *   mayBeEmpty?: boolean, isWrite?: boolean, onTruncated?: (body: any) => void}} what
+ *   mayBeEmpty?: boolean, isWrite?: boolean, onTruncated?: (body: any) => void,
+ *   isFromOldNode?: (body: any) => boolean}} what
  * @returns {Promise<Record<string, any>>}
  */
 export async function request(endpoint, what) {
@@ -233,6 +238,7 @@ export async function request(endpoint, what) {
     const response = await responseOf(endpoint, deadline, what);
     if (what.mayBeEmpty && response.status === 204) return {};
     const body = await objectIn(response, deadline, what.maxBytes);
+    if (what.isFromOldNode?.(body)) throw oldNodeError(endpoint);
     if (response.headers.get('X-Aurora-Truncated') === 'true') what.onTruncated?.(body);
     return what.isWrite ? { ...confirmationIn(response.headers), ...body } : body;
   } catch (error) {

@@ -2,10 +2,10 @@
 /* requests.js - the requests of one call, in both directions, and their replies
  *
  * docs/reference/requests.md, "Request protocol", describes the frames. */
-import { AuroraError } from './error.js';
+import { AuroraError, oldPeerError } from './error.js';
 import { encodePayload } from './payload.js';
 import { NamedTimers, msOf, onAbort } from './timers.js';
-import { checkOpen, checkOptions, closedError, reportProgress, tooLargeError, unsupportedError }
+import { checkOpen, checkOptions, closedError, reportProgress, tooLargeError }
   from './transfer_messages.js';
 import { maxBytesOf } from './transfer_receiver.js';
 
@@ -64,7 +64,7 @@ export class Requests {
         new AuroraError(code, `${peerId}: ${text}`, { peerId });
       const abortedError = () => errorOf('aborted', 'the request was cancelled');
       checkOpen(channel, peerId);
-      if (!link.supports('requests')) throw unsupportedError(peerId, 'requests');
+      if (!link.supports('requests')) throw oldPeerError(peerId);
       if (signal?.aborted) throw abortedError();
 
       const id = ++this.#lastId, timers = new NamedTimers(this.#environment.timers);

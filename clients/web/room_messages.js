@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 /* room_messages.js - delivers a room's messages once to each member, across its channels */
-import { AuroraError, invalid } from './error.js';
+import { AuroraError, invalid, oldPeerError } from './error.js';
 import { encodePayload } from './payload.js';
 import { NamedTimers, onAbort } from './timers.js';
-import { checkOptions, reportProgress, tooLargeError, unsupportedError }
-  from './transfer_messages.js';
+import { checkOptions, reportProgress, tooLargeError } from './transfer_messages.js';
 
 /* How long a member that was lost without a goodbye remains a recipient. */
 const LOST_MS = 60000;
@@ -171,7 +170,7 @@ export class RoomMessages {
     const outbox = this.#outboxes.get(id);
     if (!outbox || !this.#isRecipient(id)) return lostError(id, 'it is not in the room');
     const { link, deliveries } = outbox;
-    if (link?.supports('messages') === false) return unsupportedError(id, 'messages');
+    if (link?.supports('messages') === false) return oldPeerError(id);
     return new Promise((resolve) => {
       /** @param {{bytes: number}} progress */
       const onPart = ({ bytes }) => {

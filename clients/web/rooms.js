@@ -16,9 +16,6 @@ const MEMBER_ID_BYTES = 8;
 /* The first hello does not wait until all nodes know the subscriptions, so it may miss a member
  * that joins at the same time. By the time of the second, most members have a channel. */
 const SECOND_HELLO_MS = 1000;
-/* An older node's refusal does not mention rooms. */
-const REFUSAL_ADVICE =
-  '; rooms need a token that allows them, and Aurora 1.10.0 or later on every node';
 
 /** @typedef {import('./room.js').Options & {password?: string}} Options */
 
@@ -122,10 +119,7 @@ export class Rooms {
   /** Nodes do not return a message to its connection, so this delivers it to our own members.
    * @param {string} group @param {object} data @returns {Promise<number>} */
   async #publish(group, data) {
-    const count = await this.#client.publish(group, data).catch((error) => {
-      if (error.status === 403) error.message += REFUSAL_ADVICE;
-      throw error;
-    });
+    const count = await this.#client.publish(group, data);
     return count + this.#deliver(group, data);
   }
 
@@ -145,7 +139,8 @@ export class Rooms {
         return await Promise.all([...joined, room.greet()]);
       } catch (error) {
         const delayMs = nodes.retryMs(failureCount);
-        if (!isNodeFault(error) || Date.now() + delayMs > until) throw error;
+        if (!isNodeFault(error) || nodes.needsUpgrade(error) || Date.now() + delayMs > until)
+          throw error;
         await pause(delayMs, nodes.options.signal);
       }
   }

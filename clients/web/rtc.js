@@ -219,12 +219,10 @@ export class Call {
 
   /** False if a new channel might not work, because the call is not ready or is about to end. */
   get acceptsChannel() {
-    const { state, isCaller, peerSendsRounds } = this.negotiation;
+    const { state, isCaller } = this.negotiation;
     if (!this.isEstablished) return isCaller && this.#transfers !== null;
-    /* An older client ends the call with its last channel. An application that has added to the
-     * connection expects a new one after it has hung up. */
-    const lingers = peerSendsRounds && this.#transceivers.length === 0
-      && this.#channels.size === this.#holders.size;
+    /* An application that has added to the connection expects a new one after it has hung up. */
+    const lingers = this.#transceivers.length === 0 && this.#channels.size === this.#holders.size;
     return state === 'connected'
       && [...this.#holders].some(({ readyState }) => lingers || !readyState.startsWith('clos'));
   }

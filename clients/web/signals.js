@@ -62,28 +62,14 @@ export function parseSignal(received) {
  * @param {{sdp?: string} | null | undefined} description */
 export function summarize(description) {
   const sdp = description?.sdp ?? '';
-  const [, connectionId, version] = /^o=\S+ (\S+) (\S+)/m.exec(sdp) ?? [];
   return {
-    connectionId, version,
+    connectionId: /^o=\S+ (\S+)/m.exec(sdp)?.[1],
     fingerprint: /^a=fingerprint:(.*)/m.exec(sdp)?.[1].toLowerCase(),
     ufrag: /^a=ice-ufrag:(\S+)/m.exec(sdp)?.[1],
     role: /^a=setup:(\S+)/m.exec(sdp)?.[1],
     isFirefox: /^o=mozilla/m.test(sdp),
     hasCandidates: /^a=candidate:/m.test(sdp),
-    sectionCount: sdp.match(/^m=/gm)?.length ?? 0,
   };
-}
-
-/** Older clients answer every copy of an offer, so a description may belong to the last round.
- * @param {Description} description @param {Description | undefined} offer our unanswered one
- * @param {Description | null} localDescription @param {Description | null} remoteDescription */
-export function isOfLastRound(description, offer, localDescription, remoteDescription) {
-  const [received, offered, local, remote] =
-    [description, offer, localDescription, remoteDescription].map(summarize);
-  const isOld = description.type === 'offer' ? received.version === remote.version
-    : received.sectionCount !== offered.sectionCount
-      || (offered.ufrag !== local.ufrag && received.ufrag === remote.ufrag);
-  return isOld && remoteDescription !== null && received.fingerprint === remote.fingerprint;
 }
 
 /** When it answers an ICE restart, Firefox picks a new DTLS role if it may, and Chromium rejects

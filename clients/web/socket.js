@@ -4,7 +4,7 @@
  * docs/reference/websocket.md describes the messages. Any protocol error closes the
  * socket, and rejects all pending requests. */
 import { ATTEMPT_MS, QUIET_MS, keepaliveMs, responseMs } from './crowd.js';
-import { AuroraError, faultOf, invalid } from './error.js';
+import { AuroraError, faultOf, invalid, oldNodeError } from './error.js';
 import { Queue } from './events.js';
 import { isNode } from './host.js';
 import { whenPageIsCached } from './page.js';
@@ -21,8 +21,8 @@ const ANSWERS = {
 };
 /* Request types with an id, so that several can be pending at the same time. */
 const NAMED = new Set(['send', 'join', 'leave', 'publish', 'ask', 'reject', 'ice']);
-/* Request types that older nodes do not support. */
-const NEW = new Set(['join', 'leave', 'publish', 'ask', 'work']);
+/* Responses that contain `call_reports`, unless the node is too old for this library. */
+const ANNOUNCING = new Set(['registered', 'joined']);
 /* Types of messages about jobs that this client works on. */
 const OF_JOBS = new Set(['job', 'read', 'stop', 'return', 'move']);
 /* Nodes accept up to 256 pending requests. Jobs may use only some of these, so that slow jobs
@@ -101,8 +101,6 @@ export class Socket {
   isOpen = true;
   /** True if the node is shutting down, and ignores new jobs. */
   isLeaving = false;
-  /** True once the node has announced that it counts calls. */
-  acceptsCallReports = false;
   /** The access token with which the socket was opened. @type {string | null | undefined} */
   apiKey;
   /** The node's latest count of pages (crowd.js). Until it sends one, that of the previous node. */
@@ -261,12 +259,11 @@ export class Socket {
     }
   }
 
-  /* Removes and returns the request that a response belongs to. Older nodes refuse request types
-   * that they do not support without naming the request. So if `type` is missing, takes the oldest
-   * request of a type that such nodes lack (NEW). */
+  /* Removes and returns the request that a response belongs to. A node that cannot parse a request,
+   * because its data is nested too deeply, names no `type`. */
   #questionOf(type, id) {
     const at = this.#questions.findIndex((one) => (type ? one.type === type && one.id === id
-      : NEW.has(one.type)));
+      : one.type === 'publish' || one.type === 'ask'));
     if (at < 0) return null;
     const [question] = this.#questions.splice(at, 1);
     this.#say();
@@ -326,7 +323,7 @@ export class Socket {
     /* Pass `working` to the worker synchronously: the next messages may be about its jobs, and
      * would be handled before the request's promise resolves. */
     if (type === 'working') this.#tell('work', { socket: this, said: { type, ...said } });
-    if (said.call_reports === true) this.acceptsCallReports = true;
+    if (ANNOUNCING.has(type) && said.call_reports !== true) throw oldNodeError(this.endpoint);
     const question = this.#questionOf(ANSWERS[type], said.id);
     if (question) question.resolve(said);
     else this.#tell(type, said);
@@ -338,10 +335,8 @@ export class Socket {
     const error = outcome /* a job has failed, and its outcome is the error code */
       ? new AuroraError(outcome, String(said.error), { status, endpoint, peerId: said.from })
       : refusalOf({ status, headers: new Headers() }, said, endpoint);
-    /* A node that delivers queued messages knows all our other request types. */
-    const unknown = said.of === undefined && this.#questions.find(({ type }) => type === 'reject');
-    const question = unknown ? this.#questionOf('reject', unknown.id)
-      : this.#questionOf(said.of === 'continue' ? 'ask' : said.of, said.id);
+    if (error.code === 'unsupported') throw error;
+    const question = this.#questionOf(said.of === 'continue' ? 'ask' : said.of, said.id);
     if (question) question.reject(error);
     else if (said.of === 'watch') this.#watched?.end(error);
     else if (said.of === 'result') this.#warn(error);

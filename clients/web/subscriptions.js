@@ -2,6 +2,7 @@
 /* subscriptions.js - joins groups, publishes to them, and rejoins them when a node fails */
 import { invalid } from './error.js';
 import { Emitter, reported } from './events.js';
+import { RETRY_MAX_MS } from './nodes.js';
 import { pause } from './timers.js';
 
 /** @typedef {(message: {data: any, from: string | null}) => void} Listener */
@@ -20,7 +21,7 @@ export class Subscriptions extends Emitter {
     this.nodes = nodes;
     this.#prepare = prepare;
     nodes.on('group', (message) => this.#onMessage(message));
-    nodes.on('closed', ({ socket }) => socket.uses.has('groups') && this.#rejoin());
+    nodes.on('closed', ({ socket, error }) => socket.uses.has('groups') && this.#rejoin(error));
   }
 
   /** If this fails, the previous listener stays in place.
@@ -66,9 +67,16 @@ export class Subscriptions extends Emitter {
     throw await this.nodes.noSocket('groups');
   }
 
-  /* Rejoins all groups through another node after the connection has broken. */
-  async #rejoin() {
+  /** Rejoins all groups through another node after the connection has broken.
+   * @param {Error | null} cause */
+  async #rejoin(cause) {
     const { signal } = this.nodes.options;
+    if (this.nodes.needsUpgrade(cause)) {
+      await pause(0, signal); /* a join() that has failed removes its listener first */
+      if (this.#listeners.size === 0) return;
+      console.warn(`aurora: cannot join a group: ${cause?.message}; retrying`);
+      await pause(RETRY_MAX_MS, signal);
+    }
     for (let failures = 1; this.#listeners.size > 0 && !signal.aborted; failures++) {
       if (await pause(this.nodes.retryMs(failures), signal)) failures = 0;
       let isClosed = () => false;

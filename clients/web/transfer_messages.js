@@ -66,10 +66,6 @@ export function checkOpen({ readyState, closeReason }, peerId) {
   if (readyState !== 'open') throw closeReason ?? closedError(peerId);
 }
 
-/** @param {string} peerId @param {string} what */
-export const unsupportedError = (peerId, what) =>
-  new AuroraError('unsupported', `${peerId} needs Aurora 1.11.0 or later for ${what}`, { peerId });
-
 /** @param {string} peerId @param {number} size @param {number} limit the receiver's */
 export function tooLargeError(peerId, size, limit) {
   const cause = size > limit ? `the receiver's limit is ${limit}` : 'the receiver lacks the memory';

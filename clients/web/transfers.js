@@ -3,7 +3,6 @@
  *
  * Transfers use a further data channel for each direction, which the application never sees. So
  * they neither mix with the parent channel's messages, nor delay them. */
-import { AuroraError } from './error.js';
 import { checkOpen, closedError } from './transfer_messages.js';
 import { Receiver } from './transfer_receiver.js';
 import { Sender } from './transfer_sender.js';
@@ -25,7 +24,7 @@ export class Transfers {
   #negotiation;
   #createChannel;
 
-  /** @param {Pick<import('./negotiation.js').Negotiation, 'peerId' | 'peerSendsRounds'>} call
+  /** @param {Pick<import('./negotiation.js').Negotiation, 'peerId'>} call
    * @param {RTCPeerConnection['createDataChannel']} createChannel */
   constructor(call, createChannel) {
     this.#negotiation = call;
@@ -58,9 +57,7 @@ export class Transfers {
 
   /** @param {Channel} parent */
   #senderOf(parent) {
-    const { peerId, peerSendsRounds } = this.#negotiation;
-    if (!peerSendsRounds)
-      throw new AuroraError('refused', `${peerId} needs Aurora 1.10.0 or later for transfers`);
+    const { peerId } = this.#negotiation;
     if (this.#isEnded) throw parent.closeReason ?? closedError(peerId);
     const sender = this.#senders.get(parent)
       ?? new Sender(peerId, () => this.#createChannel(String(parent.id), { protocol: PROTOCOL }));

@@ -9,7 +9,7 @@
  * HTTP connections to a host, shared by all tabs, so six permanent streams would block all
  * heartbeats. Therefore, each stream frees its connection after a few seconds, and reconnects. If a
  * stream had to wait for a connection, it ends even sooner, and pauses before it reconnects. */
-import { AuroraError, faultOf, isNodeFault } from './error.js';
+import { AuroraError, faultOf, isNodeFault, oldNodeError } from './error.js';
 import { Emitter, Queue } from './events.js';
 import { queryOf } from './query.js';
 import { Deadline, objectOf, responseOf } from './request.js';
@@ -53,8 +53,6 @@ export class PeerWatch extends Emitter {
   state = 'connecting';
   /** The node that the watch is connected to. @type {string | null} */
   endpoint = null;
-  /** Whether the node selects the peers that should get traffic. @internal */
-  isServing;
   /** Whether the node has all peers; null before a snapshot. @type {boolean | null} @internal */
   isComplete = null;
   /** The last snapshot's `cold_start`. @type {boolean | undefined} @internal */
@@ -63,6 +61,7 @@ export class PeerWatch extends Emitter {
   chooser = null;
   #nodes;
   #query;
+  #isServing; /* the node selects the peers that should get traffic */
   #peersMax;
   #silenceMs;
   #page = new Map();
@@ -82,7 +81,7 @@ export class PeerWatch extends Emitter {
     super();
     this.#nodes = nodes;
     this.#query = queryOf(filter);
-    this.isServing = Boolean(filter.serving);
+    this.#isServing = Boolean(filter.serving);
     this.#peersMax = options.peersMax ?? PEERS_MAX;
     this.#silenceMs = options.silenceMs ?? SILENCE_MS;
     this.#run(this.#closing.signal);
@@ -100,12 +99,7 @@ export class PeerWatch extends Emitter {
         await (this.#nodes.tokenFile?.use(() => this.#stream(signal)) ?? this.#stream(signal));
       } catch (error) {
         if (signal.aborted) return;
-        if (this.isServing && error.message.includes('serving: ')) { /* an older node */
-          this.#query = this.#query.replace(/[?&]serving=true$/, '');
-          this.isServing = false;
-          continue;
-        }
-        if (!isNodeFault(error)) {
+        if (!isNodeFault(error) || this.#nodes.needsUpgrade(error)) {
           this.end(error);
           return;
         }
@@ -116,7 +110,7 @@ export class PeerWatch extends Emitter {
         if (failures === this.#nodes.urls.length) this.#warn(error, '; retrying');
         const wishMs = this.#retryMs * (1 + Math.random()) / 2;
         this.#retryMs = 0;
-        const most = this.isServing ? this.#nodes.urls.length + 4 : Infinity; /* at most 8 s */
+        const most = this.#isServing ? this.#nodes.urls.length + 4 : Infinity; /* at most 8 s */
         const waitMs = Math.max(this.#nodes.retryMs(Math.min(failures, most)), wishMs);
         if (await pause(waitMs, signal)) failures = 0;
       }
@@ -139,7 +133,7 @@ export class PeerWatch extends Emitter {
         this.#lastId = id || this.#lastId;
       }
     } catch (error) {
-      if (error.code === 'nonsense') socket?.close(error);
+      if (error.code === 'nonsense' || error.code === 'unsupported') socket?.close(error);
       if (!socket && isNodeFault(error) && !signal.aborted) this.#nodes.failed(endpoint, error);
       throw error;
     } finally {
@@ -236,6 +230,7 @@ export class PeerWatch extends Emitter {
     for (const peer of data.peers) this.#page.set(peerOf(peer).peer_id, peer);
     this.#bound(this.#page.size);
     if (data.more) return;
+    if (this.#isServing && data.cold_start === undefined) throw oldNodeError(endpoint);
     const fresh = this.#page;
     this.#page = new Map();
     [this.isComplete, this.isColdStart] = [data.complete !== false, data.cold_start];

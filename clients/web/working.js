@@ -145,7 +145,7 @@ export class Working extends Asking {
   }
 
   /* Continues jobs from another node. `numbers` contains each job's number on the new node, or 0 if
-   * the job is lost. It is empty if the new node runs release 1.2.0. */
+   * the job is lost. */
   #goOn(socket, numbers) {
     const moved = this.#moving.filter(({ ticketSocket }) => ticketSocket === socket);
     this.#moving = this.#moving.filter((job) => !moved.includes(job));

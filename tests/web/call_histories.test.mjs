@@ -24,9 +24,3 @@ for (const [other, usualCount] of [['current', 3000], ['released', 1000], ['aior
            `${failures[0]?.trace}\n${failures.length} failed:\n${lines.join('\n')}`);
   });
 }
-
-test('the histories find the known faults of release 1.9.0', async () => {
-  const messages = (await failuresOf(['released', 'released'], 300)).map(({ message }) => message);
-  for (const fault of ['was closed', 'on one side only', 'track is missing', 'unavailable 429'])
-    assert(messages.some((message) => message.includes(fault)), fault);
-});

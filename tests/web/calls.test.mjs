@@ -86,47 +86,26 @@ testPair('a short timeout gets relays at once', async ({ world, connect }) => {
   assert((await connect({ timeout: 1000 })).channel);
 });
 
-testPair('an unmarked offer gets all relays', async ({ connect, caller, callee }) => {
-  await connect({}, callee, caller);
-  assert.deepEqual(new Set(relaysOf(caller)), new Set(RELAYS));
-}, 'released');
+testPair('an unmarked offer gets all relays', async ({ world, connect, callee }) => {
+  world.send = (page, to, signal) =>
+    World.prototype.send.call(world, page, to, { ...signal, relays: undefined });
+  await connect();
+  assert.deepEqual(new Set(relaysOf(callee)), new Set(RELAYS));
+});
 
-testPair('the call of an older client survives lost and refused messages', async (pair) => {
-  const { world, caller, callee } = pair, seen = new Set();
-  world.gatheringMs = 2000;
-  world.faultOf = (signal, from) => signal && from === caller.id && !seen.has(signal)
-    && seen.add(signal) && (signal.candidate ? errorWith('unavailable', 429) : 'lost');
-  const received = [], { receive } = callee.page.calls;
-  callee.page.calls.receive = (from, signal) => received.push(signal) && receive(from, signal);
-  assert((await pair.connect({}, callee, caller)).channel);
-  await pair.advance(10000);
-  for (const route of ['direct', ...RELAYS]) assert(JSON.stringify(received).includes(route));
-}, 'released');
-
-testPair('an older client answers every copy of an offer', async ({ world, ...pair }) => {
-  const { channel } = await pair.connect();
-  world.faultOf = (_, from) => (from === pair.caller.id ? 'repeated' : 'delayed');
-  for (let i = 0; i < 10; i++) {
-    channel.connection.addTransceiver('video');
-    await pair.advance(1000);
-  }
-  await pair.advance(60000);
-  assert.equal(pair.callee.connections[0].getTransceivers().length, 10);
-}, 'released');
-
-testPair('an older client gets refused messages of a working call again', async (pair) => {
+testPair('refused messages of a working call are sent again', async (pair) => {
   const { world, caller, callee } = pair, refused = new Set(), delivered = new Set();
-  await pair.connect();
+  await pair.connect({}, callee, caller);
   world.faultOf = (signal, from) => {
     if (signal && from === caller.id) (refused.has(signal) ? delivered : refused).add(signal);
     return refused.has(signal) && !delivered.has(signal) && errorWith('unavailable', 429);
   };
   callee.page.calls.onNetworkChange();
   await pair.advance(10000);
-  assert.equal(delivered.size, 2 + RELAYS.length, 'an answer, and each candidate');
+  assert(delivered.size > 1 && delivered.size === refused.size, 'an answer, and the candidates');
 }, 'released');
 
-testPair("an older client's connect() survives the step to relays", async ({ world, ...pair }) => {
+testPair('a crossing connect() survives the step to relays', async ({ world, ...pair }) => {
   Object.assign(world, { needsRelay: true, deadRelays: RELAYS });
   pair.caller.page.connect(pair.callee.id);
   await pair.advance(1000);
@@ -358,36 +337,34 @@ for (const [event, code, cause] of ENDINGS)
     assert.equal(pair.world.connections.size, 0);
   });
 
-testPair('an older client learns that its call ended while it slept', async (pair) => {
-  await pair.connect();
-  pair.callee.sleep(45000);
-  await pair.advance(55000);
-  assert(pair.callee.page.channels[0].sawClose);
-}, 'released');
+/** Makes a host send no rounds, as libraries before 1.10.0 do. */
+function omitRounds(world, host) {
+  world.send = (page, to, signal) => World.prototype.send.call(
+    world, page, to, page.host === host ? { ...signal, round: undefined } : signal);
+}
 
-testPair("an older client's answer from a new connection ends the call", async (pair) => {
-  const { channel } = await pair.connect();
-  pair.caller.sleep(45000);
-  await pair.advance(52000);
-  assert.equal(channel.closeReason.code, 'unavailable');
-}, 'released');
+const tooOld = ({ id }) => `${id} runs a library that is too old; it needs Aurora 1.11.0 or later`;
 
-testPair('a reloaded older client gets no offer of its previous call', async (pair) => {
-  const { world, caller, callee } = pair;
-  await pair.connect();
-  callee.changeNetwork(0, false);
-  callee.reload();
-  await pair.advance(4800);
-  world.gatheringMs = 5000;
-  assert((await pair.connect({}, callee, caller)).channel);
-}, 'released');
+testPair('a call to a peer that is too old fails at once', async ({ world, callee, connect }) => {
+  omitRounds(world, callee);
+  const { error, ms } = await connect();
+  assert.deepEqual([error.code, error.message], ['unsupported', tooOld(callee)]);
+  assert(ms < 1000 && world.connections.size === 0);
+});
 
-testPair('one channel for each request works with an older client', async (pair) => {
-  (await pair.connect()).channel.close();
-  const { channel } = await pair.connect();
+testPair('a caller that is too old is told so', async ({ world, caller, callee, connect }) => {
+  omitRounds(world, caller);
+  const { error, ms } = await connect();
+  assert.equal(error.message, `${callee.id}: ${tooOld(caller)}`);
+  assert(ms < 1000 && world.connections.size === 0);
+});
+
+testPair('a later description without a round is ignored', async ({ world, ...pair }) => {
+  const { channel } = await pair.connect(), { session } = world.sent[0].signal;
+  pair.caller.page.receive(pair.callee.id, { ...offerOf(session), round: undefined });
   await pair.advance(10000);
   assert.equal(channel.readyState, 'open');
-}, 'released');
+});
 
 testPair('close() waits for as long as data makes progress', async ({ caller, ...pair }) => {
   const { channel } = await pair.connect();
@@ -532,13 +509,6 @@ testPair('many unfinished calls are bounded, and make room', async ({ world, cal
   assert((await pair.connect({ timeout: 20000 })).channel);
   for (let i = 200; i < 1300; i++) abandonCalls(world, callee, `gone-${i}`, 1);
   assert.equal(world.sent.at(-1).signal.end, 'too many incoming calls');
-});
-
-testPair('a burst of older callers beyond the bound all connect', async ({ world, ...pair }) => {
-  const attempts = Array.from({ length: 100 }, (_, i) => world.add(`c${i}`, 'released'))
-    .map(({ page }) => page.connect(pair.callee.id));
-  await pair.advance(2000);
-  assert(attempts.every(({ channel }) => channel));
 });
 
 testPair('random malformed messages harm no call', async ({ world, caller, callee, ...pair }) => {

@@ -95,7 +95,8 @@ class FakeWebSocket {
     const refusal = { type: 'error', of: 'heartbeat', status: 404, error: 'no peer' };
     const heartbeat = type === 'keepalive' ? { type: 'alive' }
       : host.hasPeers ? { type: 'renewed' } : refusal;
-    const response = { ...isHeartbeat ? heartbeat : { type: 'registered' }, pages: host.pageCount };
+    const response = { ...isHeartbeat ? heartbeat : { type: 'registered', call_reports: true },
+                       pages: host.pageCount };
     if (!host.isDead)
       schedule(() => this.onmessage?.({ data: JSON.stringify(response) }), host.responseMs);
   }

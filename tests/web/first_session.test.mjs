@@ -23,9 +23,9 @@ function testWorld(title, play) {
   test(`${title} (seed ${SEED})`, async () => {
     const world = new World(SEED), advance = (ms) => world.clock.advance(ms);
     const add = (kind, options, overrides) => {
-      const host = world.add(world.nextId(), options?.kind, overrides);
+      const host = world.add(world.nextId(), 'current', overrides);
       host.gather = network(kind, options);
-      host.page.calls.prepare?.();
+      host.page.calls.prepare();
       return host;
     };
     const call = async (caller, callee) => {
@@ -178,9 +178,11 @@ testWorld('candidates share messages, but urgent ones never wait', async (scene)
 });
 
 for (const isCaller of [true, false])
-  testWorld(`an older ${isCaller ? 'callee' : 'caller'} gets single candidates`, async (scene) => {
+  testWorld(`a ${isCaller ? 'callee' : 'caller'} without features gets no lists`, async (scene) => {
     const { world, add, call } = scene, host = add('home', { interfaceCount: 3 });
-    const hosts = [host, add('home', { kind: 'released' })];
+    const hosts = [host, add('home')];
+    world.send = (page, to, signal) =>
+      World.prototype.send.call(world, page, to, { ...signal, features: undefined });
     await call(...isCaller ? hosts : hosts.reverse());
     const texts = candidateSignals(world, host).map(({ signal }) => signal.candidate.candidate);
     assert(texts.length >= 8 && texts.every(Boolean));

@@ -27,9 +27,9 @@ function request(channel, data, options) {
 }
 
 /** Returns a worker, and the channels of two callers to it. */
-async function createScene(seed, workerKind) {
+async function createScene(seed) {
   const world = new World(seed), advance = (ms) => world.clock.advance(ms);
-  const worker = world.add('worker', workerKind), started = [];
+  const worker = world.add('worker'), started = [];
   const attempts = ['anna', 'ben'].map((id) => world.add(id).page.connect('worker'));
   await advance(3000);
   const [anna, ben] = attempts.map(({ channel }) => channel);
@@ -44,8 +44,8 @@ async function createScene(seed, workerKind) {
   return { world, advance, worker, anna, ben, started, handle, echoAfter };
 }
 
-function testScene(title, play, workerKind) {
-  test(`${title} (seed ${SEED})`, async () => play(await createScene(SEED, workerKind)));
+function testScene(title, play) {
+  test(`${title} (seed ${SEED})`, async () => play(await createScene(SEED)));
 }
 
 testScene('JSON and bytes travel both ways', async ({ anna, echoAfter, advance, started }) => {
@@ -123,11 +123,16 @@ testScene('the event loop gets a turn between handlers that block it', async (sc
   assert.deepEqual(order, ['handler', 'task', 'handler', 'task']);
 });
 
-testScene('an older client gives its own error', async ({ anna, advance }) => {
-  const result = request(anna, 1);
-  await advance(0);
+test('a peer that has not announced requests gets none', async () => {
+  const world = new World(SEED);
+  world.send = (page, to, signal) =>
+    World.prototype.send.call(world, page, to, { ...signal, features: undefined });
+  const attempt = world.add('anna').page.connect(world.add('worker').id);
+  await world.clock.advance(1000);
+  const result = request(attempt.channel, 1);
+  await world.clock.advance(0);
   assert.equal(result.error.code, 'unsupported');
-}, 'released');
+});
 
 testScene('a refused large request does not block the next', async (scene) => {
   const { anna, advance, echoAfter } = scene, results = [request(anna, bytesOf(LARGE))];

@@ -39,8 +39,8 @@ async function listening(server) {
 }
 
 /**
- * Starts a proxy in front of a node. While `letsUpgrade` is false, it refuses WebSockets, as old
- * nodes do. It leaves the next `ignoresUpgrades` WebSockets unanswered. `upgrades` counts those
+ * Starts a proxy in front of a node. While `letsUpgrade` is false, it refuses WebSockets, as some
+ * proxies do. It leaves the next `ignoresUpgrades` WebSockets unanswered. `upgrades` counts those
  * that it has accepted, `paths` lists the paths of all other requests, and cut() breaks all
  * connections.
  */

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* service.mts - a Node.js service, which must compile without the types of browsers */
-import { DiscoveryClient, Identity, loadFrom } from 'aurora-p2p';
+import { DiscoveryClient, Identity } from 'aurora-p2p';
 
 declare const keys: { publicKey: object; privateKey: object };
 
@@ -14,7 +14,6 @@ async function main(): Promise<void> {
     if (event.type === 'up') return client.close();
   // @ts-expect-error: a port is a number
   await client.register({ port: '7000' });
-  loadFrom(new Uint8Array(8));
 }
 
 void main;

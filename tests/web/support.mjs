@@ -9,7 +9,7 @@ export * from './servers.mjs';
 const build = process.env.AURORA_BUILD ?? 'build';
 export const packageUrl = pathToFileURL(`${build}/web/`);
 export const aurora = await import(new URL('aurora.js', packageUrl));
-export const { AuroraError, Core, DiscoveryClient, Identity } = aurora;
+export const { AuroraError, DiscoveryClient, Identity } = aurora;
 
 /** The URLs of the real nodes for this test file, by their names n0, n1, ... */
 export const nodes = JSON.parse(process.env.AURORA_NODES ?? '{}');

@@ -188,10 +188,6 @@ testSeeds('invalid arguments name their field', 1, async ({ link, send, receive 
     assert.deepEqual([code, error?.field], ['invalid', field]);
 });
 
-test('an older client is refused at once', async () => {
-  await assert.rejects(new Link(SEED, false).channels()[0].sendBytes(BYTES), { code: 'refused' });
-});
-
 testSeeds('only the right reply counts', 1, async ({ link, send }) => {
   const sent = send(BYTES);
   await link.run();

@@ -2,11 +2,11 @@
 /* types.mts - uses every declaration of aurora.d.ts. Lines marked with @ts-expect-error must not
  * compile */
 import {
-  AuroraError, Core, DiscoveryClient, Identity, PeerWatch, create_discovery_client,
-  discovery_find_peers, discovery_health, discovery_heartbeat, discovery_register, loadFrom,
+  AuroraError, DiscoveryClient, Identity, PeerWatch, create_discovery_client,
+  discovery_find_peers, discovery_health, discovery_heartbeat, discovery_register,
 } from 'aurora-p2p';
 import type {
-  AskOptions, ClientOptions, ConnectOptions, Description, GroupMessage, Job, Peer, PeerRecord,
+  AskOptions, ClientOptions, ConnectOptions, GroupMessage, Job, Peer, PeerRecord,
   WatchEvent,
 } from 'aurora-p2p';
 
@@ -58,14 +58,9 @@ async function watches(client: DiscoveryClient): Promise<WatchEvent | null> {
   return null;
 }
 
-async function encodings(): Promise<Uint8Array> {
-  const peer: Description = { peerId: 'p', address: 'h', port: 1, ttlSeconds: 60, peerVersion: 1n };
-  const core = await Core.load();
-  core.check(peer);
+async function signing(): Promise<void> {
   const identity = await Identity.open('name');
-  await identity.sign(core.encode(peer).signed);
-  loadFrom(new Uint8Array(8));
-  return core.encode(peer).body;
+  await identity.sign(new Uint8Array(8));
 }
 
 async function talks(client: DiscoveryClient): Promise<string> {
@@ -131,4 +126,4 @@ function codes(error: unknown): string {
   return error.code === 'timeout' ? error.endpoint ?? '' : error.message;
 }
 
-console.log(functions, clients, watches, encodings, talks, groups, jobs, lives, codes);
+console.log(functions, clients, watches, signing, talks, groups, jobs, lives, codes);

@@ -2,17 +2,18 @@
 /* vectors.test.mjs - the client must encode or reject each peer as the test vectors require, and
  * exactly like the node's C code */
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { createPublicKey, randomBytes, verify } from 'node:crypto';
 import { test } from 'node:test';
 import { inspect } from 'node:util';
-import { Core, Identity, aurora, packageUrl } from './support.mjs';
+import { Identity, packageUrl } from './support.mjs';
 
 const read = async (name) =>
   JSON.parse(await readFile(new URL(`../vectors/${name}.json`, import.meta.url)));
 const peers = await read('peers');
 const fields = await read('fields');
-const core = await Core.load();
+const core = await import(new URL('core.js', packageUrl));
 const hex = (bytes) => Buffer.from(bytes).toString('hex');
 
 function descriptionOf({ peer_id: peerId, address, port, archetypes, metadata, ttl_s: ttlSeconds,
@@ -98,11 +99,6 @@ test('what is too long to be signed is refused', () => {
   assert.throws(() => core.encode({ ...full, archetypes }), { code: 'invalid' });
 });
 
-test('a program that loads a module of an earlier release works', async () => {
-  aurora.loadFrom(await readFile(new URL('aurora.wasm', packageUrl)));
-  (await Core.load()).check(ORDINARY);
-});
-
 test('an identity signs what verifies under its id, and its key stays where it is', async () => {
   const identity = await Identity.create();
   const { signed } = core.encode({ ...ORDINARY, peerId: identity.peerId, peerVersion: 1 });
@@ -121,10 +117,11 @@ test('bytes are the same text in a browser as in Node.js', async () => {
   assert.deepEqual(browser.unpacked(packed(data)), data);
 });
 
-/* --- Comparing with the C code, which aurora.wasm contains ------------------------------------ */
+/* --- Comparing with the C code ---------------------------------------------------------------- */
 
+/* The node's encoder, which releases up to 1.11.0 contain as WebAssembly. */
 const { exports: c } = /** @type {any} */ (await WebAssembly.instantiate(
-  await readFile(new URL('aurora.wasm', packageUrl)))).instance;
+  execFileSync('git', ['show', '9a82f8afe:clients/web/aurora.wasm']))).instance;
 
 /* Passes a field of a peer to the C code. Fields are numbered from 1 to 4, in the order they must
  * be passed. */

@@ -69,17 +69,12 @@ export async function askMore(path, from = HERE) {
   }
 }
 
-/** Requests the services, including those that have no peers. Behind a load balancer, the request
- * may reach a release before 1.7.0, which rejects the parameter. */
+/** Requests the services, including those that have no peers. */
 export function askServices() {
-  return ask('v1/services?known=true').catch((error) => {
-    if (error.status === 400) return ask('v1/services');
-    throw error;
-  });
+  return ask('v1/services?known=true');
 }
 
-/** Status 503 comes with the list. After any other error, as from an older release behind a load
- * balancer, the list is empty and incomplete.
+/** Status 503 comes with the list. After any other error, the list is empty and incomplete.
  * @returns {Promise<import('./problems.js').ProblemList>} */
 function askProblems() {
   return ask(`v1/problems?for=${PROBLEM_AGE_S}`)
@@ -213,9 +208,8 @@ export class Cluster {
     });
   }
 
-  /* Nodes before 1.4.0 do not report how they were started. */
   #noteLaunch({ id, supervisor }, usage) {
-    if (supervisor) this.launches.set(id, { supervisor, ...usage?.launch });
+    this.launches.set(id, { supervisor, ...usage?.launch });
   }
 
   /* Calls `load` every `everyMs`, and at once if `cause` has changed. Waits for the previous load
@@ -261,7 +255,7 @@ export class Cluster {
     for (const { id, http, epoch } of asked) {
       const theirs = this.others.get(id);
       if (theirs?.id !== id || this.launches.get(id)?.epoch === epoch) continue;
-      this.launches.set(id, { supervisor: theirs.supervisor ?? this.status.supervisor, epoch });
+      this.launches.set(id, { supervisor: theirs.supervisor, epoch });
       askMore('v1/usage', `${http}/`)
         .then((usage) => Object.assign(this.launches.get(id) ?? {}, usage?.launch));
     }

@@ -18,7 +18,6 @@ function differencesOf(ours, theirs) {
   const found = [`hashes ${ours.view} ${theirs.view}`];
   for (const key of new Set(logs.flatMap((log) => [...log.keys()]))) {
     const [one, other] = logs.map((log) => log.get(key) ?? { version: 0, peers: 0 });
-    /* Releases before 1.3.0 do not report `peers`. NaN makes both comparisons below false. */
     const [sum, gap] = [one.peers + other.peers, Math.abs(one.peers - other.peers)];
     if (one.version !== other.version && sum > 0)
       found.push(`${key} stuck at ${Math.min(one.version, other.version)}`);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* service.js - the view of one service: its expected and actual instances, losses and commands */
 import { actionsCard, serviceActions } from './actions.js';
-import { ask, askServices } from './cluster.js';
+import { ask, askServices, orNull } from './cluster.js';
 import { commandFor } from './commands.js';
 import { make } from '../pages/dom.js';
 import { adviceBox, card, eventList, headline, muted, table } from './parts.js';
@@ -17,15 +17,11 @@ import { count } from '../pages/words.js';
 const INSTANCES_MAX = 50;
 
 /** Returns the service's row, or null if there is no such service. A browser cannot put "." or ".."
- * into a path, and a load balancer may pass the request to an older release, so this
- * falls back on the list.
+ * into a path, so those come from the list.
  * @param {string} name @returns {Promise<Service|null>} */
 async function askService(name) {
-  const row = /^\.\.?$/.test(name) ? null
-    : await ask(`v1/services/${encodeURIComponent(name)}?details=true`).catch((error) => {
-      if (![400, 404].includes(error.status)) throw error;
-    });
-  if (row) return row;
+  if (!/^\.\.?$/.test(name))
+    return orNull(ask(`v1/services/${encodeURIComponent(name)}?details=true`));
   /** @type {{services: Service[]}} */
   const { services } = await askServices();
   return services.find((service) => service.name === name) ?? null;

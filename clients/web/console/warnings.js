@@ -7,7 +7,7 @@ import { siteCountsOf } from './site_counts.js';
 
 /** @typedef {{event: string, level: string, message: string, age_seconds: number,
  *   fields?: Record<string, string|number>}} Warning an item of `warnings` in GET /v1/status */
-/** @typedef {{id: string, name: string, state: string, protocol: number, self: boolean}} Member */
+/** @typedef {{id: string, name: string, state: string, self: boolean}} Member */
 /** @typedef {{at: number, list?: Warning[], site?: import('./site_counts.js').SiteCounts,
  *   problem?: string}} Report what a node has reported at the time `at`, or why it has not */
 
@@ -15,7 +15,6 @@ const REPORTS_MAX = 8; /* per round */
 /* Each report contains all members, so a round in a large cluster has fewer reports. */
 const REPORTED_MEMBERS_MAX = 400;
 const REPORT_FRESH_MS = 5000;
-const REPORT_PROTOCOL = 7; /* older members do not respond through the cluster */
 const NO_WARNINGS_FIELD = 'releases before 1.7.0 have them only in their log';
 
 export class Warnings {
@@ -44,11 +43,10 @@ export class Warnings {
 
   /** Requests one node's report, unless it is recent. @param {Member} member */
   async load(member) {
-    const { id, state, protocol } = member;
+    const { id, state } = member;
     if (state !== 'alive' || Date.now() - this.of(member).at < REPORT_FRESH_MS) return;
     try {
-      this.note(protocol < REPORT_PROTOCOL ? { id }
-        : (await this.#request(`v1/members/${id}/report`)).responses.status);
+      this.note((await this.#request(`v1/members/${id}/report`)).responses.status);
     } catch (error) {
       this.#reports.set(id, { at: Date.now(), problem: error.message });
     }

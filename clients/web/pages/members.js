@@ -16,7 +16,7 @@ export function mayAsk(url) {
 }
 
 /** Returns whether a member can save its data: `ok`, `failing`, `none`, or undefined if that is not
- * known. Nodes before 1.3.0 do not tell other nodes, so the page has to ask each of them.
+ * known. Nodes report only `failing` to each other, so the page has to ask each of them.
  * @returns {string|undefined} */
 export function storageOf({ status, others }, { self, id, storage }) {
   return self ? status.storage : storage ?? others.get(id)?.storage;

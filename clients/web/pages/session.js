@@ -7,7 +7,7 @@ import { DiscoveryClient } from '../client.js';
 import { Emitter } from '../events.js';
 import { ENDPOINTS_MAX } from '../nodes.js';
 import { endpointOf } from '../request.js';
-import { accessToken, isVisitorError } from './access.js';
+import { accessToken } from './access.js';
 import { heard, mayAsk } from './members.js';
 import { reasonOf } from './words.js';
 
@@ -227,10 +227,7 @@ export class Session extends Emitter {
     try {
       if (this.isVisitor || (!this.status && await reportsVisitor(client)))
         await this.#pollSample(client, turn);
-      else await this.#pollCluster(client, turn).catch((error) => {
-        if (!isVisitorError(error)) throw error; /* nodes before 1.11.0 only refuse a visitor */
-        return this.#pollSample(client, turn);
-      });
+      else await this.#pollCluster(client, turn);
       if (turn !== this.#turn) return;
       if (this.isLive) this.emit('trouble', null);
     } catch (error) {

@@ -18,7 +18,7 @@ if ! command -v "$esbuild" >/dev/null; then
 fi
 name=${entry##*/} sources=$(mktemp -d)
 trap 'rm -rf "$sources"' EXIT
-cp "${entry%/*}"/*.js "$sources"
+cp -R clients/web/*.js clients/web/pages "$sources"
 
 # Minifying renames classes and functions. Programs see the names of the exports and of `Room`,
 # so the bundle restores those. Restoring all of them would cost 2 KB.
@@ -36,9 +36,12 @@ if [ "$name" = aurora.js ]; then
     write_entry '* as exported' '...exported, default: {}'
     echo "export { default } from './$name';" >>"$sources/bundle.js"
     set --
+elif [ "$name" = try.js ]; then
+    echo "import './pages/$name';" >"$sources/bundle.js"
+    set --
 else
     write_entry '{ AuroraError, joinRoom }' 'AuroraError, joinRoom'
-    # The other bundle is only for browsers, so it omits the modules for Node.js.
+    # The bundle for rooms is only for browsers, so it omits the modules for Node.js.
     echo 'export const NodeWebSocket = null;' >"$sources/websocket.js"
     echo 'export const TokenFile = null;' >"$sources/access_token.js"
     echo 'export const dispatcherFor = null;' >"$sources/addresses.js"

@@ -56,7 +56,7 @@ class Lab:
 
     def runtime(self, device: str) -> Runtime:
         """Starts a device at its first use. Its name has the form KIND[-RELEASE][ ROLE], such as
-        "firefox", "python-1.9.0" or "chromium laptop". The role "exposed" has no firewall, and in
+        "firefox", "python-1.11.0" or "chromium laptop". The role "exposed" has no firewall, and in
         Firefox reveals its address, like a page with a camera on the other side's LAN."""
         if device not in self.runtimes:
             kind, _, version = device.split()[0].partition("-")

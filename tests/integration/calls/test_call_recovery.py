@@ -14,12 +14,12 @@ from rtc_peers import Channel, Peer, PeerError
 
 pytestmark = pytest.mark.extended("needs root and browsers", minutes=2)
 
-RECOVERING = [("chromium", "chromium"), in_release_check("chromium", "firefox")]
+RECOVERING = [("chromium", "chromium"), in_release_check("chromium", "firefox"),
+              in_release_check("chromium", "chromium-1.11.0")]  # fmt: skip
 # These pairs may lose a call when the first device moves. Firefox closes a channel that sends from
-# a lost address, 1.9.0 does not repeat a lost offer, and aiortc cannot restart ICE.
+# a lost address, and aiortc cannot restart ICE.
 FRAGILE = [
     in_release_check("firefox", "chromium"),
-    in_release_check("chromium", "chromium-1.9.0"),
     in_release_check("chromium", "python"),
     in_release_check("python", "chromium"),
 ]
@@ -50,7 +50,7 @@ def test_call_that_ended_during_sleep_closes_and_can_be_repeated(
     for channel in local:
         assert channel.wait_closed()["close_reason"]["code"]
     for channel in remote:
-        assert desktop.endswith("1.9.0") or channel.state()["close_reason"]["code"]
+        assert channel.state()["close_reason"]["code"]
         laptop.connect(channel.peer.id).ping()
 
 

@@ -15,7 +15,8 @@ import pytest
 
 from call_lab import Lab, in_release_check, lab, shared_lab  # noqa: F401 (fixtures)
 from cpu_share import larger_cpu_share
-from rtc_peers import TIMEOUT_S, Channel, Peer
+from releases import TOO_OLD
+from rtc_peers import TIMEOUT_S, Channel, Peer, PeerError
 
 pytestmark = pytest.mark.extended("needs root and browsers", minutes=2)
 
@@ -32,8 +33,15 @@ def pairs(every: list[tuple[str, str]], in_ci: list[tuple[str, str]]) -> list[An
 
 
 CURRENT = both_orders(KINDS, KINDS)
-RELEASED = both_orders(KINDS, ["chromium-1.9.0", "python-1.9.0"])
-ALL = CURRENT + RELEASED + both_orders(KINDS, ["firefox-1.9.0"])
+RELEASED = both_orders(KINDS, ["chromium-1.11.0", "python-1.11.0"])
+ALL = CURRENT + RELEASED + both_orders(KINDS, ["firefox-1.11.0"])
+
+
+def test_peer_that_is_too_old_is_named_in_both_directions(lab: Lab) -> None:  # noqa: F811
+    current, old = lab.peers_on("chromium", f"chromium-{TOO_OLD.version}")
+    for caller, callee in ((current, old), (old, current)):
+        with pytest.raises(PeerError, match=f"{old.id} runs a library that is too old"):
+            caller.connect(callee.id)
 
 
 @pytest.mark.parametrize("caller_id", ["smaller", "larger"])
@@ -77,9 +85,7 @@ def exchange_media(peers: list[Peer], caller_kinds: list[str], callee_kinds: lis
     check_media(callee.accept(), caller_kinds)
 
 
-# 1.9.0 rolls its offer back if it has the smaller ID, after which Chromium rejects Firefox's offer.
-VIDEO = [pair for pair in both_orders(BROWSERS, [*BROWSERS, "chromium-1.9.0", "firefox-1.9.0"])
-         if pair != ("chromium-1.9.0", "firefox")]  # fmt: skip
+VIDEO = both_orders(BROWSERS, [*BROWSERS, "chromium-1.11.0", "firefox-1.11.0"])
 
 
 @pytest.mark.parametrize("smaller, larger", pairs(VIDEO, both_orders(["chromium"], ["firefox"])))

@@ -246,7 +246,7 @@ def description_added_to_a_signed_one(call: Call, target: Peer) -> None:
 
 
 def new_session(call: Call, target: Peer, **fields: int) -> None:
-    """Without a round, it replaces an older session at once."""
+    """Without a round, it is refused as the offer of a library that is too old."""
     impostor, session = Impostor(call.node), f"new{next(NUMBERS)}"
     call.node.deliver(call.pair.message_to(target, session=session, description=impostor.offer(),
                                            **fields))  # fmt: skip

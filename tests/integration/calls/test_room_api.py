@@ -145,21 +145,13 @@ def test_streams_follow_every_change(room: Room) -> None:
         page.wait_for("named('join').length === 2 && colourOf('camera') === 'blue'")
 
 
-def test_a_member_with_the_previous_release_sees_nothing_new(room: Room) -> None:
-    old, new, other = room.join("chromium-1.10.0", "chromium", "firefox")
-    old.run("""own.seen = [];
-        for (const channel of room.members.values()) {
-          channel.onmessage = ({ data }) => own.seen.push(data);
-          for (const type of ['datachannel', 'track'])
-            channel.connection.addEventListener(type, () => own.seen.push(type));
-        }""")
-    new.run("room.addStream(paint('red'), 'camera')")
-    assert new.run("return room.send('hi').catch((error) => [error.code, error.memberIds])") == [
-        "unsupported", [old.id]]
-    other.wait_for("colourOf('camera') === 'red' && named('message').length === 1")
-    new.run(f"room.members.get('{old.id}').send('plain'); await room.leave();")
+def test_members_of_the_previous_release_exchange_messages_and_streams(room: Room) -> None:
+    old, new = room.join("chromium-1.11.0", "chromium")
+    for sender, recipient, colour in ((old, new, "red"), (new, old, "blue")):
+        sender.run(f"room.addStream(paint('{colour}'), 'camera'); await room.send('hi');")
+        recipient.wait_for(f"colourOf('camera') === '{colour}' && named('message').length === 1")
+    new.run("await room.leave()")
     old.wait_for("named('leave').length === 1")
-    assert old.run("return own.seen") == ["plain"]
 
 
 def test_the_references_unreliable_channel(room: Room) -> None:

@@ -155,23 +155,3 @@ def test_hundred_successive_shares_arrive(
 ) -> None:
     source, target = call(first, second, in_room=in_room)
     share_repeatedly(source, target, 100)
-
-
-@pytest.mark.parametrize("in_room", [False, in_release_check(True)])
-def test_change_that_is_too_large_for_an_older_peer_is_an_error(call: Call, in_room: bool) -> None:
-    current, older = call("chromium", "chromium-1.10.0", in_room=in_room)
-
-    def wait_for_errors(count: int) -> None:
-        current.wait_for(lambda _: evaluate(current, "return application.errors")
-                         == ["too-large"] * count, f"error {count} is fired")  # fmt: skip
-
-    evaluate(current, "application.share(20)")
-    wait_for_errors(1)
-    evaluate(current, "application.share(1)")
-    wait_for_errors(2)
-    share(older, current, 1)
-    current.ping()
-    evaluate(current, "for (const one of connection.getTransceivers()) one.mid ?? one.stop()")
-    before = len(older.state()["tracks"])
-    evaluate(current, "application.share(1)")
-    older.wait_for(lambda seen: len(seen["tracks"]) > before, "a smaller offer works again")

@@ -101,14 +101,6 @@ def test_receiving_loop_ends_with_the_call(lab: Lab, browser: str) -> None:  # n
         return codes;""") == ["unavailable"]
 
 
-@pytest.mark.parametrize("source", ["chromium", "python"])
-def test_older_client_is_refused_at_once(lab: Lab, source: str) -> None:  # noqa: F811
-    outgoing, incoming = connected(lab, source, "chromium-1.9.0")
-    assert code_of(outgoing.start_sending(1)) == "refused"
-    outgoing.ping()
-    assert len(incoming.peer.call("channels")) == 1
-
-
 def test_guide_sends_a_tensor_over_an_unreliable_channel(lab: Lab) -> None:  # noqa: F811
     ends = connected(lab, "chromium", "firefox", ordered=False, maxRetransmits=0)
     send, receive = (

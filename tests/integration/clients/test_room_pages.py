@@ -54,16 +54,14 @@ def test_joining_outlasts_a_failed_attempt(tab):  # noqa: F811
     """) == 16
 
 
-def test_reports_need_both_the_option_and_the_nodes_support(tab):  # noqa: F811
+def test_reports_can_be_turned_off(tab):  # noqa: F811
     assert tab.run("""
         const sent = [], { send } = WebSocket.prototype;
         WebSocket.prototype.send = function (text) {
           if (JSON.parse(text).type === 'call') sent.push(text);
           send.call(this, text);
         };
-        const clients = [await start('silent', { reportCalls: false }), await start('older'),
-                         await start('usual')];
-        clients[1].socket.acceptsCallReports = false;
+        const clients = [await start('silent', { reportCalls: false }), await start('usual')];
         for (const client of clients) await client.connect('absent').catch(() => {});
         return sent.map((text) => JSON.parse(text));
     """) == [{"type": "call", "outcome": "failed", "reason": "unavailable"}]

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tests the one file that nodes serve as aurora.js: its size, and pages that load it beside the
-source modules, through a public site's proxy, or from nodes of two releases."""
+"""Tests the one file that nodes serve as aurora.js: its size, and pages that load it twice,
+through a public site's proxy, or from nodes of two releases."""
 
 from __future__ import annotations
 
@@ -92,9 +92,7 @@ def start_haproxy(stack: contextlib.ExitStack, file: Path, config: str, port: in
 @pytest.mark.extended("needs esbuild")
 @pytest.mark.parametrize("entry, limit", [(ENTRY, COMPRESSED_MAX_BYTES),
                                           (ROOM_ENTRY, ROOM_MAX_BYTES)])  # fmt: skip
-def test_only_the_entry_points_are_bundles_and_they_are_small(
-    node: Node, entry: str, limit: int
-) -> None:
+def test_the_entry_points_are_small_bundles(node: Node, entry: str, limit: int) -> None:
     request = urllib.request.Request(node.url(entry), headers={"Accept-Encoding": "gzip"})
     with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as response:
         compressed = response.read()
@@ -104,10 +102,17 @@ def test_only_the_entry_points_are_bundles_and_they_are_small(
     assert not re.search(r"""\b(from|import)\s*\(?["'`]\.""", text)
     head = text[:300]
     assert "SPDX-License-Identifier: Apache-2.0" in head and "Aurora developers" in head
-    for source in (releases.ROOT / "clients/web").glob("*.js"):
+
+
+@pytest.mark.extended("needs esbuild")
+def test_nodes_serve_no_source_modules(node: Node) -> None:
+    web = releases.ROOT / "clients/web"
+    files = [str(file.relative_to(web)) for file in [*web.rglob("*.js"), *web.glob("*.ts")]]
+    served = {name for name in files if node.get(f"/clients/web/{name}").ok}
+    entries = ["aurora", "aurora_room", "aurora_wasm_client", "ice"]
+    assert served == {"pages/try.js", *(name + end for name in entries for end in (".js", ".d.ts"))}
+    for source in web.glob("*.js"):
         assert (harness.BUILD / "web" / source.name).read_bytes() == source.read_bytes()
-        is_source = node.get(f"/clients/web/{source.name}").content == source.read_bytes()
-        assert is_source == (source.name not in ("aurora.js", "aurora_room.js")), source.name
 
 
 @pytest.mark.extended("needs Node.js")
@@ -123,32 +128,30 @@ def test_a_recent_esbuild_also_gives_a_small_bundle_for_safari_15(tmp_path: Path
 
 
 @in_browser
-def test_a_page_may_also_import_source_modules(
+def test_a_page_may_load_two_copies_of_the_library(
     stack: contextlib.ExitStack, cluster: Cluster, tmp_path: Path
 ) -> None:
     (node,) = cluster.start(1)
     tab = open_tab(stack, tmp_path, node)
     tab.run(f"""window.endpoints = '{node.url("")}';
-        window.load = (name) => import(`${{endpoints}}/clients/web/${{name}}.js`);
-        window.bundle = await load('aurora');
-        window.source = {{ ...await load('client'), ...await load('identity'),
-                           ...await load('error') }};""")
-    assert tab.run("return [bundle.DiscoveryClient.name, bundle.Identity === source.Identity]") == [
+        window.bundle = await import(`${{endpoints}}{ENTRY}`);
+        window.second = await import(`${{endpoints}}{ENTRY}?second`);""")
+    assert tab.run("return [bundle.DiscoveryClient.name, bundle.Identity === second.Identity]") == [
         "DiscoveryClient", False]
 
     # Each copy's client signs with the other copy's identity.
     peer_ids = [tab.run(f"""const identity = await {other}.Identity.create();
         const client = await {own}.DiscoveryClient.create({{ endpoints, identity }});
         await client.startHeartbeat();
-        return identity.peerId;""") for own, other in (("bundle", "source"), ("source", "bundle"))]
+        return identity.peerId;""") for own, other in (("bundle", "second"), ("second", "bundle"))]
     wait_listed(node, *peer_ids)
 
-    assert tab.run("""const errors = await Promise.all([bundle, source].map(
+    assert tab.run("""const errors = await Promise.all([bundle, second].map(
           (copy) => copy.DiscoveryClient.create({ endpoints: 'ftp://x' }).catch((error) => error)));
         class Own extends bundle.AuroraError {}
         const others = [new Own('invalid', ''), Object.assign(new Error(), { name: 'AuroraError' }),
                         null, 'text'];
-        return [bundle.AuroraError, source.AuroraError, Own].map(
+        return [bundle.AuroraError, second.AuroraError, Own].map(
           (type) => [...errors, ...others].map((error) => Number(error instanceof type)));""") == [
         [1, 1, 1, 0, 0, 0], [1, 1, 1, 0, 0, 0], [0, 0, 1, 0, 0, 0]]
 
@@ -160,14 +163,11 @@ def test_a_page_may_also_import_source_modules(
 
 
 @in_browser
-@pytest.mark.release_check("builds an older release")
-def test_a_page_loads_through_a_balancer_that_alternates_with_an_older_release(
+def test_a_page_loads_through_a_balancer_that_alternates_with_the_previous_release(
     stack: contextlib.ExitStack, cluster: Cluster, tmp_path: Path
 ) -> None:
-    """1.9.0 is the last release that serves the library as separate modules."""
-    (old,) = (one for one in releases.RELEASES if one.version == "1.9.0")
     today = cluster.add("today")
-    cluster.program = releases.program(old)
+    cluster.program = releases.program(releases.PREVIOUS)
     released = cluster.add("released")
     cluster.wait_all_alive()
     config = ROUND_ROBIN.format(today.http, released.http)

@@ -103,7 +103,7 @@ def node_tests(name, cluster=None, nodes=0, options=""):
 # --- Tests of the JavaScript module ---
 
 
-@pytest.mark.parametrize("name", ["vectors", "errors", "nodes", "stream", "crowd"])
+@pytest.mark.parametrize("name", ["vectors", "errors", "nodes", "stream", "crowd", "old_nodes"])
 def test_without_nodes(name):
     node_tests(name)
 
@@ -176,7 +176,7 @@ def test_the_package_is_packed_installed_and_imported(npm, tmp_path):
     packed = json.loads(npm("pack", "--json", "--silent", "--pack-destination", tmp_path,
                             cwd=PACKAGE))[0]
     names = {entry["path"] for entry in packed["files"]}
-    assert {"aurora.js", "aurora.wasm", "aurora.d.ts", "README.md"} <= names
+    assert {"aurora.js", "aurora.d.ts", "README.md"} <= names
     sources = {path.name for path in PACKAGE.glob("*.js")}
     assert sources <= names
     assert not any(name.startswith("pages") for name in names)
@@ -186,9 +186,7 @@ def test_the_package_is_packed_installed_and_imported(npm, tmp_path):
     (app / "package.json").write_text('{"private": true, "type": "module"}')
     npm("install", tmp_path / packed["filename"], cwd=app)
     (app / "main.js").write_text(
-        "import { Core, DiscoveryClient } from 'aurora-p2p';\n"
-        "const core = await Core.load();\n"
-        "core.check({ peerId: 'p', address: 'h', port: 1, ttlSeconds: 60 });\n"
+        "import { DiscoveryClient } from 'aurora-p2p';\n"
         "console.log(new DiscoveryClient({ endpoints: 'http://h' }).peerId);\n"
     )
     assert run("node", "main.js", cwd=app).startswith("peer-")

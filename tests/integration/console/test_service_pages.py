@@ -11,7 +11,6 @@ import pytest
 import requests
 
 import harness
-import releases
 from running import Running
 from test_browser import QUICK, Browser
 
@@ -61,17 +60,11 @@ def test_a_permanent_peer_with_a_failing_check(browser, cluster):
         browser.run("a_failing_permanent_peer_is_shown_as_such", cluster)
 
 
-@pytest.mark.release_check("builds an intermediate release")
 def test_warnings_of_a_node_that_the_browser_cannot_reach(browser, cluster, tmp_path):
-    """n2 has another key, and its packets go to n1. `old` is a release without the warnings."""
+    """n2 has another key, and its packets go to n1."""
     cluster.options = [*QUICK, "--key-file", key_file(tmp_path / "key")]
     cluster.start(2)
-    old = next(one for one in releases.RELEASES if one.version == "1.6.0")
-    cluster.program = releases.program(old)
-    cluster.add("old")
-    cluster.wait_all_alive()
     cluster.nodes[1].register("lamp").raise_for_status()
-    cluster.program = harness.NODE
     cluster.options = ["--key-file", key_file(tmp_path / "other")]
     cluster.add("n2", seeds=[cluster.nodes[1]])
     browser.run("each_nodes_warnings_are_shown", cluster)

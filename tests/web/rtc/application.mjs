@@ -62,7 +62,7 @@ export function runApplication(channel, page) {
   if (world.random() < 0.1) addTrack(connection);
 }
 
-/** Checks a page once nothing is under way. Release 1.9.0 loses tracks by itself, so `checksTracks`
+/** Checks a page once nothing is under way. aiortc can lose a change of tracks, so `checksTracks`
  * is false if it is the other side. */
 export function checkDelivery(page, checksTracks) {
   for (const { label, received, arrived, isHeard } of page.channels)

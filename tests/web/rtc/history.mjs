@@ -86,7 +86,7 @@ async function checkChannels(world, hosts, isStrict) {
   await world.clock.advance(5000);
   for (const { received, label } of unclosed.flat())
     assert(received.includes(text), `${label} is open, but delivers nothing`);
-  for (const { kind, page } of hosts) if (kind === 'current') checkDelivery(page, isStrict);
+  for (const { kind, page } of hosts) if (kind !== 'aiortc') checkDelivery(page, isStrict);
   for (const [i, host] of hosts.entries())
     if (i === 0 || isStrict)
       assert.equal(host.connections.length, Math.min(1, labels[i].length), 'connections are left');
@@ -123,10 +123,10 @@ async function checkLastingFault(world, hosts) {
 
 async function play(world, kinds) {
   const hosts = world.pick([['a', 'b'], ['b', 'a']]).map((id, i) => world.add(id, kinds[i]));
-  /* Release 1.9.0 loses tracks and calls by itself, and needs its messages in order. */
-  const isStrict = world.reorders = kinds[0] === kinds[1];
+  /* aiortc loses calls, and changes of tracks, that need an ICE restart. */
+  const isStrict = world.reorders = !kinds.includes('aiortc');
   const isHarmless = world.random() < 0.5;
-  for (const host of hosts.filter(({ kind }) => kind === 'current'))
+  for (const host of hosts.filter(({ kind }) => kind !== 'aiortc'))
     Object.assign(host, { application: runApplication, opensLate: world.random() < 0.3 });
   world.closedLabels = new Set();
   world.gatheringMs = world.pick([50, 400]);
@@ -153,8 +153,7 @@ async function play(world, kinds) {
   assert.equal(hosts[0].page.timers.size, 0, 'a timer is still running');
   assert(!(await checkConnect(world, hosts)).sawClose, 'a new channel was closed');
   await checkChannels(world, hosts, isStrict);
-  if (isStrict && kinds[0] === 'current' && world.random() < 0.2)
-    await checkLastingFault(world, hosts);
+  if (isStrict && world.random() < 0.2) await checkLastingFault(world, hosts);
 
   for (const channel of world.pick(hosts).page.openChannels) channel.close();
   await world.clock.advance(10000);

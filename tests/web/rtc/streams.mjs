@@ -51,10 +51,10 @@ class Stream extends EventTarget {
 export class Link {
   streams = [];
 
-  constructor(seed, peerSendsRounds = true) {
+  constructor(seed) {
     this.random = seededRandom(seed);
     this.ends = [0, 1].map((side) => new Transfers(
-      { peerId: `peer-${1 - side}`, peerSendsRounds },
+      { peerId: `peer-${1 - side}` },
       (label, options) => this.#open(side, { label, ...options })));
   }
 

@@ -4,7 +4,7 @@ import { Calls } from '../../../clients/web/calls.js';
 import { AuroraError } from '../../../clients/web/error.js';
 import { Clock, seededRandom } from './clock.mjs';
 import { MockConnection } from './mock_connection.mjs';
-import { releasedClient } from './released_client.mjs';
+import { ReleasedCalls } from './released_client.mjs';
 
 export const RELAYS = ['turn:one:3478', 'turn:two:3478', 'turn:three:3478'];
 export const errorWith = (code, status) => new AuroraError(code, `${code} ${status}`, { status });
@@ -51,7 +51,7 @@ class Page {
       ...overrides,
     };
     this.options = options;
-    this.calls = kind === 'current' ? new Calls(options) : releasedClient(options);
+    this.calls = new (kind === 'current' ? Calls : ReleasedCalls)(options);
   }
 
   /** Runs a task of this page after `ms`, or when its host wakes up. */

@@ -59,15 +59,14 @@ export const SUBJECTS = [
     title: 'Messages and jobs',
     names: 'ReceivedMessage GroupMessage AskOptions Job Interaction Reputation',
   },
-  { title: 'Signed descriptions', names: 'Core Description' },
   {
     title: 'Functions of earlier clients',
     names: `create_discovery_client discovery_register discovery_find_peers discovery_heartbeat
-      discovery_health init loadFrom`,
+      discovery_health init`,
   },
   {
     title: 'Helper types',
     text: 'These types appear in signatures, but cannot be imported.',
-    names: 'Emitter Wanted Listener Told CompiledModule',
+    names: 'Emitter Wanted Listener Told',
   },
 ];

@@ -173,7 +173,6 @@ export async function each_nodes_warnings_are_shown(visit) {
   const warning = card.getByRole('listitem').filter({ hasText: 'packet.unknown_key' });
   await warning.getByText('--key-file').waitFor();
   await titled(page, 'The cluster is healthy.');
-  await card.getByText('Unknown for old: releases before 1.7.0').waitFor();
   await suitsEverybody(visit, page);
   await warning.getByRole('link', { name: 'n1' }).click();
   await titled(page, /^n1 has been alive/);

@@ -55,3 +55,9 @@ test('each_node_of_a_large_cluster_gets_its_turn_to_report_warnings', async () =
   assert.deepEqual(asked, members.map(({ id }) => id));
   assert.equal(warnings.of(members[0]).problem, 'timed out');
 });
+
+test('a_member_that_reports_no_warnings_does_not_count_as_one_without_any', () => {
+  const warnings = new Warnings(async () => ({}));
+  warnings.note({ id: 'old' });
+  assert.match(warnings.of({ id: 'old', state: 'alive' }).problem, /releases before 1\.7\.0/);
+});

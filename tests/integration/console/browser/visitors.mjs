@@ -50,16 +50,11 @@ export async function visitors_use_the_demo_and_operators_log_in(visit) {
 }
 
 /** Loads /demo, and returns the page and the paths of its requests that get status 401 or 403. */
-async function openDemo(visit, url, { fragment = '', isOlder = false } = {}) {
+async function openDemo(visit, url, { fragment = '' } = {}) {
   const page = await visit.open('about:blank'), refused = [];
   page.on('response', (response) => {
     if ([401, 403].includes(response.status())) refused.push(new URL(response.url()).pathname);
   });
-  if (isOlder)
-    await page.route('**/v1', async (route) => {
-      const response = await route.fetch();
-      await route.fulfill({ response, json: { ...await response.json(), visitor: undefined } });
-    });
   await page.goto(`${url}/demo${fragment}`);
   return { page, refused };
 }
@@ -82,9 +77,4 @@ export async function the_demo_makes_no_refused_request(visit) {
   await operator.page.goto(url);
   await operator.page.getByText('viewed from n0').waitFor();
   assert.equal(await operator.page.locator('link[rel=preload]').count(), 2);
-
-  /* A site's other hosts may run a release whose /v1 does not report a visitor. */
-  const beside = await openDemo(visit, url, { isOlder: true });
-  await beside.page.getByRole('heading', { name: 'Sample of peers' }).waitFor();
-  assert.ok(beside.refused.length > 0);
 }
