@@ -1619,7 +1619,7 @@ components:
       required: [ready]
       properties:
         ready: {type: boolean}
-        reason: {type: string, enum: [starting, cut-off, unheard, behind, leaving]}
+        reason: {type: string, enum: [starting, cut-off, unheard, behind, leaving, incompatible]}
         error: {type: string}
     Receipt:
       type: object
