@@ -18,9 +18,10 @@ from .handlers import GeneratorRefused, check_handler, complete
 from .inbox import Entry, Inbox, Outcome, Turn
 from .loop import aside, blocking, within
 from .nodes import Message, Nodes
-from .receiving import ReceivedMessage, Receiver, RejectionUnknown
+from .receiving import ReceivedMessage, Receiver
 from .registration import Registration
 from .signatures import sign
+from .websocket import check_installed
 
 Hearer = Callable[[Optional[str], Any], Any]
 
@@ -74,8 +75,7 @@ class Messenger(Finder):
             return None
         queued = {"to": peer_id, "wait": True, "key": arguments.key_of(key), "data": data}
         receipt = await self._ask(timeout, "send", queued)
-        # Nodes older than 1.3.0 have no queue, and their receipts have no id or state.
-        return {"message": receipt.get("message"), "state": receipt.get("state", "delivered")}
+        return {"message": receipt.get("message"), "state": receipt.get("state")}
 
     def receive(self, timeout: float | None = None) -> ReceivedMessage | None:
         """Returns the next message, or None after `timeout` seconds. A queued message stays in the
@@ -111,6 +111,7 @@ class Messenger(Finder):
         """Returns the validated timeout."""
         seconds = timeout if timeout in (None, 0) else arguments.seconds("timeout", timeout)
         if not self._receiver.is_active and not self._receiver.is_closed:
+            check_installed()
             self._receiver.is_active = True
             self._hears("on_message")
         return seconds
@@ -139,9 +140,7 @@ class Messenger(Finder):
         try:
             members = {"message": delivery.id, "delay": body.get("delay")}
             await delivery.connection.ask("reject", members)
-        except AuroraError as error:
-            if getattr(error, "status", None) == 400:
-                raise RejectionUnknown(str(error)) from error
+        except AuroraError:
             return False
         return True
 

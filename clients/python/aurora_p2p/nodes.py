@@ -7,7 +7,6 @@ The time and size of each answer are limited. All failures are raised as AuroraE
 from __future__ import annotations
 
 import asyncio
-import base64
 import contextlib
 import copy
 import functools
@@ -16,7 +15,6 @@ import io
 import json
 import os
 import re
-import secrets
 import ssl
 import time
 import urllib.parse
@@ -31,14 +29,16 @@ from .errors import (
     AuroraTimeout,
     AuroraTLSError,
     AuroraUnavailable,
+    NodeTooOld,
     redacted,
+    too_old,
 )
-from .identity import json_text
+from .identity import json_bytes
 from .loop import closed_on_error, wait_for
 from .node_order import NodeOrder
 from .route import HEAD_MAX_BYTES, Link, host_of, tls_context
 from .version import __version__
-from .websocket import digest_of
+from .websocket import WebSocket
 
 T = TypeVar("T")
 Params = Sequence[tuple[str, str]]
@@ -144,21 +144,29 @@ def parsed(text: bytes | str, url: str) -> dict[str, Any]:
     return value
 
 
-def _refusal(status: int, text: bytes, url: str) -> AuroraError:
+def lacks_parameter(status: object, reason: str) -> bool:
+    """True if an error response names a query parameter that the node does not know. Programs
+    cannot choose the names of parameters, so that node is too old."""
+    return status == 400 and reason.endswith(": unknown query parameter")
+
+
+def _refusal(status: int, text: bytes, node_url: str, target: str = "") -> AuroraError:
     """Returns the error for an answer whose status is not 200. An answer without {"error": ...}
     does not come from a node. But if it has a status from 502 to 504, it comes from a proxy whose
     node is down, so another node is worth a try."""
+    url = node_url + target
     if status >= 400:
         with contextlib.suppress(AuroraProtocolError):
             reason = parsed(text, url).get("error")
             if isinstance(reason, str):
+                if lacks_parameter(status, reason):
+                    return too_old(node_url)
                 return AuroraRefused(url, status, reason)
     return AuroraProtocolError(f"{url}: not an Aurora node (status {status}): {text[:60]!r}")
 
 
 class NoWebSocket(AuroraUnavailable):
-    """The node's release has no WebSocket, or a proxy blocks it. Ordinary requests may still
-    work."""
+    """The server offers no WebSocket, or a proxy blocks it. Ordinary requests may still work."""
 
 
 class Reply:
@@ -169,7 +177,7 @@ class Reply:
         line = STATUS.match(head)
         if line is None:
             raise AuroraProtocolError(f"the response is not HTTP: {head[:60]!r}")
-        self.link = link
+        self.link, self.head = link, head
         self.status = int(line.group(2))
         self.headers = http.client.parse_headers(io.BytesIO(head[line.end() :]))
         self._is_chunked = self.headers.get("Transfer-Encoding", "").lower() == "chunked"
@@ -356,7 +364,9 @@ class Nodes:
         if len(attempts) == 1:
             raise attempts[0][1]
         told = "; ".join(str(error) for _, error in attempts)
-        raise AuroraUnavailable(f"all nodes failed: {told}", attempts) from attempts[-1][1]
+        are_too_old = all(isinstance(error, NodeTooOld) for _, error in attempts)
+        kind = NodeTooOld if are_too_old else AuroraUnavailable
+        raise kind(f"all nodes failed: {told}", attempts) from attempts[-1][1]
 
     async def ask(
         self,
@@ -365,12 +375,12 @@ class Nodes:
         body: Mapping[str, Any] | None = None,
         params: Params = (),
         token: str | None = None,
-        read: Callable[[dict[str, Any], Headers], dict[str, Any]] = lambda answer, headers: answer,
+        read: Callable[[Message, Headers, str], Message] = lambda answer, headers, url: answer,
         only: str | None = None,
     ) -> dict[str, Any]:
         """Sends a request, and returns the answer of the first node that succeeds, as converted by
         `read`. With `only`, tries no other node than that. Raises AuroraError."""
-        data = b"" if body is None else json_text("registration", body).encode("utf-8")
+        data = b"" if body is None else json_bytes("registration", body)
         headers = {} if token is None else {"Authorization": f"Bearer {token}"}
         if body is not None:
             headers["Content-Type"] = "application/json"
@@ -383,8 +393,8 @@ class Nodes:
             if reply.status == 204 and path.endswith(("/ack", "/reject")):
                 return {}
             if reply.status != 200:
-                raise _refusal(reply.status, text, whole_url)
-            return read(parsed(text, whole_url), reply.headers)
+                raise _refusal(reply.status, text, url, path + query)
+            return read(parsed(text, whole_url), reply.headers, url)
 
         return await (self.first(ask_one) if only is None else ask_one(only))
 
@@ -447,22 +457,19 @@ class Nodes:
                 raise AuroraProtocolError(f"{url}: returned {kind[:60]!r}, not text/event-stream")
         return Stream(reply, url)
 
-    async def upgrade(self, url: str) -> Link:
+    async def upgrade(self, url: str) -> tuple[Link, WebSocket]:
         """Opens a WebSocket. Raises AuroraError, or NoWebSocket if the node answers, but not with
         one."""
-        key = base64.b64encode(secrets.token_bytes(16)).decode()
-        reply = await self._begun(url, {
-            "Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13",
-            "Sec-WebSocket-Key": key,
-        })  # fmt: skip
-        if reply.status != 101 or reply.headers["Sec-WebSocket-Accept"] != digest_of(key):
+        socket = WebSocket()
+        reply = await self._begun(url, socket.request_headers())
+        if reply.status != 101 or not socket.accept(reply.head):
             reply.link.close()
             if reply.status == 401 and self.token.path:
                 raise AuroraRefused(url, 401, "access token: missing, expired or revoked")
             is_for_now = reply.status in (429, 503)  # the node is busy, starting or stopping
             kind = AuroraUnavailable if is_for_now else NoWebSocket
             raise kind(f"{url}: returned {reply.status} instead of opening a WebSocket")
-        return reply.link
+        return reply.link, socket
 
     async def _begun(self, url: str, headers: dict[str, str]) -> Reply:
         link = Link(url)
