@@ -14,7 +14,7 @@ function lineOf(value) {
 function offerOf(value) {
   const isClass = /^class\b/.test(String(value));
   const objects = isClass ? [...lineOf(value), ...lineOf(value.prototype)] : [];
-  const fields = objects.flatMap((one) => [...String(one).matchAll(/^  (\w+) = /gm)]);
+  const fields = objects.flatMap((one) => [...String(one).matchAll(/^ {2}(\w+) = /gm)]);
   const names = [...objects.flatMap(Object.getOwnPropertyNames), ...fields.map(([, name]) => name)];
   return { kind: isClass ? 'class' : typeof value,
            members: Object.fromEntries(names.map((name) => [name, 'member'])) };
