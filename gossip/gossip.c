@@ -100,7 +100,7 @@ static void keep_config(struct gossip *g, const struct gossip_config *config)
     g->config.release = keep_text(g->release, sizeof g->release, config->release);
     assert(g->cluster[0] != '\0' && g->name[0] != '\0');
     assert(config->address_count >= 1 && config->epoch >= 1 && config->keyring.count >= 1);
-    assert(config->protocol_version >= 1);
+    assert(config->protocol_version >= PROTOCOL_VERSION_MIN);
     /* Refuse a seed that was never set. Two nodes with the same seed would use the same nonces with
      * the cluster's key, which would reveal what they encrypt. */
     static const uint8_t unseeded[sizeof config->seed];
@@ -192,6 +192,7 @@ void gossip_free(struct gossip *g)
     spread_free(g);
     probes_free(g);
     recall_free(g);
+    outdated_free(g);
     members_free(g);
     accusers_free(g->accusers);
     head_free(g);

@@ -2,8 +2,8 @@
 /* permit.h - decides whether a client may change a peer's record
  *
  * Each write carries a struct permit. The core checks it against the peer's current record, even a
- * hidden one, just before it changes that record. A forwarded write takes its permit along. The
- * forwarding node checks it too, because a home node of an older release does not.
+ * hidden one, just before it changes that record. A forwarded write takes its permit along, and
+ * both nodes check it.
  *
  * A scope is an access token's list of rights, separated by spaces, such as "read register:web/a*".
  * node/registry/access/claims.h describes the rights. */

@@ -585,7 +585,6 @@ void members_free(struct gossip *g)
     mem_free(g->members->tags);
     refs_free(&g->members->by_mark);
     forgotten_free(&g->members->forgotten);
-    outdated_free(g);
     cells_free(&g->members->cells);
     cells_free(&g->members->links);
 }

@@ -17,7 +17,7 @@ static bool is_upgraded(const struct gossip *g, uint64_t tag, uint64_t epoch)
            (member->life->epoch >= epoch || member == g->members->self);
 }
 
-static bool is_running(const struct gossip *g, const struct outdated_node *node)
+static bool counts_as_running(const struct gossip *g, const struct outdated_node *node)
 {
     return node->life != NULL && g->now.mono_ms < node->heard_ms + OUTDATED_SILENCE_MS &&
            !is_upgraded(g, node->life->tag, node->life->epoch);
@@ -31,7 +31,7 @@ static void node_clear(struct outdated_node *node)
 }
 
 /* Returns the entry with this tag, or else a free one, or else NULL. */
-static struct outdated_node *node_for(struct gossip *g, uint64_t tag)
+static struct outdated_node *outdated_entry_for(struct gossip *g, uint64_t tag)
 {
     struct outdated_node *unused = NULL;
     for (size_t i = 0; i < OUTDATED_MAX; i++) {
@@ -49,7 +49,7 @@ enum news_verdict outdated_on_alive(struct gossip *g, struct span statement,
 {
     if (is_upgraded(g, node_tag(&alive->id), alive->epoch))
         return NEWS_STALE;
-    struct outdated_node *node = node_for(g, node_tag(&alive->id));
+    struct outdated_node *node = outdated_entry_for(g, node_tag(&alive->id));
     if (node == NULL)
         return NEWS_KNOWN;
     if (node->life == NULL || !span_equal(blob_span(node->life->statement), statement)) {
@@ -68,7 +68,7 @@ enum news_verdict outdated_on_alive(struct gossip *g, struct span statement,
 const struct life *outdated_first(const struct gossip *g)
 {
     for (size_t i = 0; i < OUTDATED_MAX; i++)
-        if (is_running(g, &g->members->outdated[i]))
+        if (counts_as_running(g, &g->members->outdated[i]))
             return g->members->outdated[i].life;
     return NULL;
 }
@@ -97,7 +97,7 @@ void outdated_check(struct gossip *g)
 {
     for (size_t i = 0; i < OUTDATED_MAX; i++) {
         struct outdated_node *node = &g->members->outdated[i];
-        if (!is_running(g, node))
+        if (!counts_as_running(g, node))
             node_clear(node);
         else if (!g->is_leaving && g->now.mono_ms >= node->asked_ms + OUTDATED_ASK_MS)
             node_ask(g, node);

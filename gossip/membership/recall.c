@@ -19,7 +19,8 @@ void recall_free(struct gossip *g)
 }
 
 /* Lists a saved member that no node knows as unreachable, so that the detector declares it dead.
- * An older release is left out, because it would hold back formats that are already in use. */
+ * An older protocol version is left out, because it would hold back formats that are in use, or be
+ * reported as a running outdated node. */
 static void saved_member_recall(struct gossip *g, struct span statement, bool is_forgotten)
 {
     struct member *member = NULL;

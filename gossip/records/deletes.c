@@ -197,7 +197,7 @@ static bool step_log(struct gossip *g, struct log *log, size_t *budget)
     if (home_state_is_final(log) && home_state_age_ms(g, log) >= g->config.delete_keep_min_ms)
         reorder_free(g->registry, log);
     if (home_state_is_final(log))
-        sync_log_changed(g, log); /* the last older member may have been upgraded (sync.c) */
+        sync_log_changed(g, log); /* whether it is compared depends on the time (sync.c) */
     home_state_log_settle(g, log);
     return true;
 }

@@ -17,9 +17,6 @@ struct peer_description;
 struct record;
 struct wire_writer;
 
-/* First protocol version with these stamps, COMMAND_REPORT and WIRE_REPEAT. */
-#define REPORTS_VERSION 9
-
 enum health_state { HEALTH_UNKNOWN = 0, HEALTH_HEALTHY, HEALTH_UNHEALTHY, HEALTH_STATES };
 
 #define HEALTH_REASON_MAX_BYTES 100

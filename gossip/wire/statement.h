@@ -42,15 +42,6 @@ enum statement_kind {
     STATEMENT_UNKNOWN = 255, /* any other number: we cannot know who must have signed it */
 };
 
-/* First protocol version with LETTER and LETTER_ACK. */
-#define LETTERS_VERSION 3
-/* First protocol version with STREAM and STREAM_ACK, and with the bodies that they carry. */
-#define STREAMS_VERSION 4
-/* First protocol version in which nodes exchange jobs in a binary format instead of JSON. */
-#define JOB_CONTENT_VERSION 5
-/* First protocol version with more metadata than PEER_METADATA_SMALL_BYTES. */
-#define LARGE_RECORDS_VERSION 9
-
 /* First byte of a Merkle path: the MessagePack type of a bin. No body begins with it, so readers
  * can tell whether there is a path. */
 #define STATEMENT_PATH_MARK 0xc4
@@ -69,8 +60,8 @@ static inline uint64_t seq_stamp(uint64_t seq)
 
 /* Value of alive.whole_at while a restarted home node is still re-issuing its leases. */
 #define WHOLE_LATER STATEMENT_NUMBER_MAX
-/* A bit of alive.whole_at that version 9 ignores. An older member that lacks large records waits
- * for this log version, and so denies no peer even if its first sync has ended. */
+/* A bit of alive.whole_at that must be ignored. Nodes of 1.11.0 set it for the sake of members
+ * below PROTOCOL_VERSION_MIN. */
 #define WHOLE_NEVER_IF_OLDER (UINT64_C(1) << 62)
 
 /* Whether a node can save its data. The numbers are part of its ALIVE. */
@@ -333,7 +324,7 @@ struct command {
      * 0 if the client sent a single HTTP request. protocol.md calls this `keeper`. */
     uint64_t conn_set;
     /* True if the last connection of `conn_set` has closed. The command then does not renew the
-     * lease. Older home nodes treat it as a heartbeat. */
+     * lease. */
     bool is_farewell;
     bool may_revive; /* see command_run_expired; never sent to another node */
     struct permit permit;
@@ -343,8 +334,7 @@ struct command {
     uint64_t origin;
     uint64_t target;
     uint64_t request;
-    /* Epoch of the home node to which the command is addressed, or 0 if not stated, as in release
-     * 1.1. */
+    /* Epoch of the home node to which the command is addressed. */
     uint64_t target_epoch;
     /* The seq for a deregistration or a report, or 0 if not stated. The forwarding node chooses it,
      * so that a delayed command cannot undo a later write. */

@@ -7,8 +7,6 @@
 #include "crypto/number.h"
 #include "gossip/wire/reports.h"
 
-/* The first protocol version whose nodes accept tickets. */
-#define TICKETS_VERSION 9
 /* Enough to reach a node after several have failed. A client visits one per second, and so all of
  * them within the shortest TTL. */
 #define TICKET_NODES_MAX 8

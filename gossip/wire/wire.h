@@ -17,7 +17,8 @@
 #include "gossip/base/addr.h"
 #include "gossip/base/limits.h"
 
-/* Message types, with their fields in encoding order. */
+/* Message types, with their fields in encoding order. The missing numbers belonged to protocol
+ * versions before 9, and must not be reused. */
 enum wire_type {
     /* --- Failure detection (ping.c) --- */
     WIRE_PING = 1,     /* fields: random, members_digest, records_digest */
@@ -53,14 +54,8 @@ enum wire_type {
     WIRE_PULL,      /* fields: request, home, epoch, after, window_bytes, is_reset */
     WIRE_RANGE,     /* fields: request, is_reset, is_last, batch */
     WIRE_HEAD_PULL, /* fields: [[home, epoch]...] */
-    /* --- Comparing a single log, which only release 0.1.0 does (serve.c) --- */
-    WIRE_ROOT_PULL,   /* fields: request, home, epoch, page */
-    WIRE_ROOT_PAGE,   /* fields: request, home, epoch, version, page, [hash...] */
-    WIRE_BUCKET_PULL, /* fields: request, home, epoch, bucket, after_index */
-    /* Fields: request, home, epoch, version, bucket, after_index, is_last, [statement...]. */
-    WIRE_BUCKET,
     /* --- Forwarded client commands (forward.c) --- */
-    WIRE_FORWARD,       /* fields: statement (a COMMAND) */
+    WIRE_FORWARD = 25,  /* fields: statement (a COMMAND) */
     WIRE_FORWARD_REPLY, /* fields: origin, target, request, result, expires_in_ms, seq */
     /* --- Failure detection, continued --- */
     /* Fields: random, members_digest, records_digest, address (bin). A relay's ACK with the address
@@ -70,20 +65,11 @@ enum wire_type {
     /* Signs the hashes of the next RANGE messages (manifest.c). Fields: request, hashes (bin),
      * signature (bin). */
     WIRE_MANIFEST,
-    /* --- Letters between peers (letters.h) --- */
-    /* Sends a part of a message from one peer to another. Fields: number, epoch, seq, left_ms,
-     * size, index, from (bin), to (bin), part (bin). */
-    WIRE_LETTER,
-    WIRE_LETTER_ACK, /* fields: number, fate, parts 0 to 63 (bit set), parts from 64 on (bit set) */
     /* --- Streams of large bodies between nodes (stream.h) --- */
-    WIRE_STREAM,     /* fields: epoch, lane, session, number, size, bytes (bin) */
-    WIRE_STREAM_ACK, /* fields: lane, session, upto, bits (bit set), room */
-    /* --- Indirect probes (liveness.h) --- */
-    /* A node's signed proof that it is alive. With a signature of at most one byte, the message
-     * requests such a proof instead. Fields: requester, random, signature (bin). */
-    WIRE_PROOF,
+    WIRE_STREAM = 31, /* fields: epoch, lane, session, number, size, bytes (bin) */
+    WIRE_STREAM_ACK,  /* fields: lane, session, upto, bits (bit set), room */
     /* --- Confirming writes (confirm.h, lookup.h) --- */
-    WIRE_CONFIRM,      /* fields: request, home, epoch, version, save_from */
+    WIRE_CONFIRM = 34, /* fields: request, home, epoch, version, save_from */
     WIRE_CONFIRMED,    /* fields: request, is_shown, has_more, logs */
     WIRE_REPEAT,       /* fields: request, peer_id, digest (repeat.h) */
     WIRE_JOIN_REFUSED, /* fields: request; the member table is full */
@@ -156,10 +142,6 @@ struct wire_message {
             uint64_t random;
         } nack;
         struct {
-            uint64_t requester, random;
-            struct span signature;
-        } proof;
-        struct {
             struct wire_list statements;
         } news;
         struct {
@@ -219,23 +201,11 @@ struct wire_message {
             struct span signature;
         } manifest;
         struct {
-            uint64_t request, home, epoch, version, number, after_index;
-            bool is_last;
-            struct wire_list list; /* hashes in a ROOT_PAGE, statements in a BUCKET */
-        } buckets; /* used by WIRE_ROOT_PULL, WIRE_ROOT_PAGE, WIRE_BUCKET_PULL and WIRE_BUCKET */
-        struct {
             struct span statement;
         } forward;
         struct {
             uint64_t origin, target, request, result, expires_in_ms, seq;
         } forward_reply;
-        struct {
-            uint64_t number, epoch, seq, left_ms, size, index;
-            struct span from, to, part;
-        } letter;
-        struct {
-            uint64_t number, fate, parts[2];
-        } letter_ack;
         struct wire_confirm confirm;
         struct {
             uint64_t request, digest;

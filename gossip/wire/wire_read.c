@@ -96,7 +96,7 @@ static void read_fields(struct cursor *cursor, const struct wire_shape *shape, v
     }
 }
 
-/* Ignores an element of another type, as older versions do. */
+/* Ignores an element of another type, which a later version may have put there. */
 static void read_optional(struct cursor cursor, struct wire_field field, void *into)
 {
     void *at = (char *)into + field.offset;

@@ -53,18 +53,6 @@ static const struct wire_shape shapes[WIRE_TYPES] = {
     [WIRE_RANGE] = {4, {AT(UINT, range.request), AT(BOOL, range.is_reset),
                         AT(BOOL, range.is_last), AT(BATCH, range.batch)}},
     [WIRE_HEAD_PULL] = {1, {AT(LISTS, announce.entries)}},
-    [WIRE_ROOT_PULL] = {4, {AT(UINT, buckets.request), AT(UINT, buckets.home),
-                            AT(UINT, buckets.epoch), AT(UINT, buckets.number)}},
-    [WIRE_ROOT_PAGE] = {6, {AT(UINT, buckets.request), AT(UINT, buckets.home),
-                            AT(UINT, buckets.epoch), AT(UINT, buckets.version),
-                            AT(UINT, buckets.number), AT(UINTS, buckets.list)}},
-    [WIRE_BUCKET_PULL] = {5, {AT(UINT, buckets.request), AT(UINT, buckets.home),
-                              AT(UINT, buckets.epoch), AT(UINT, buckets.number),
-                              AT(UINT, buckets.after_index)}},
-    [WIRE_BUCKET] = {8, {AT(UINT, buckets.request), AT(UINT, buckets.home),
-                         AT(UINT, buckets.epoch), AT(UINT, buckets.version),
-                         AT(UINT, buckets.number), AT(UINT, buckets.after_index),
-                         AT(BOOL, buckets.is_last), AT(BINS, buckets.list)}},
     [WIRE_FORWARD] = {1, {AT(BIN, forward.statement)}},
     [WIRE_FORWARD_REPLY] = {6, {AT(UINT, forward_reply.origin), AT(UINT, forward_reply.target),
                                 AT(UINT, forward_reply.request), AT(UINT, forward_reply.result),
@@ -74,18 +62,11 @@ static const struct wire_shape shapes[WIRE_TYPES] = {
                             AT(UINT, probe.records_digest), AT(BIN, probe.address)}},
     [WIRE_MANIFEST] = {3, {AT(UINT, manifest.request), AT(BIN, manifest.hashes),
                            AT(BIN, manifest.signature)}},
-    [WIRE_LETTER] = {9, {AT(UINT, letter.number), AT(UINT, letter.epoch), AT(UINT, letter.seq),
-                         AT(UINT, letter.left_ms), AT(UINT, letter.size), AT(UINT, letter.index),
-                         AT(BIN, letter.from), AT(BIN, letter.to), AT(BIN, letter.part)}},
-    [WIRE_LETTER_ACK] = {4, {AT(UINT, letter_ack.number), AT(UINT, letter_ack.fate),
-                             AT(UINT, letter_ack.parts[0]), AT(UINT, letter_ack.parts[1])}},
     [WIRE_STREAM] = {6, {AT(UINT, stream.epoch), AT(UINT, stream.lane), AT(UINT, stream.session),
                          AT(UINT, stream.number), AT(UINT, stream.size), AT(BIN, stream.bytes)}},
     [WIRE_STREAM_ACK] = {5, {AT(UINT, stream_ack.lane), AT(UINT, stream_ack.session),
                              AT(UINT, stream_ack.upto), AT(UINT, stream_ack.bits),
                              AT(UINT, stream_ack.room)}},
-    [WIRE_PROOF] = {3,
-                    {AT(UINT, proof.requester), AT(UINT, proof.random), AT(BIN, proof.signature)}},
     [WIRE_CONFIRM] = {5, {AT(UINT, confirm.request), AT(UINT, confirm.home),
                           AT(UINT, confirm.epoch), AT(UINT, confirm.version),
                           AT(UINT, confirm.save_from)}},
@@ -103,8 +84,5 @@ const struct wire_shape wire_batch_shape = {
 
 const struct wire_shape *wire_shape_of(uint64_t type)
 {
-    if (type == 0 || type >= WIRE_TYPES)
-        return NULL;
-    assert(shapes[type].count > 0);
-    return &shapes[type];
+    return type < WIRE_TYPES && shapes[type].count > 0 ? &shapes[type] : NULL;
 }

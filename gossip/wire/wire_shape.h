@@ -26,7 +26,7 @@ struct wire_field {
 
 /* `count` is the number of required fields. One optional FIELD_BIN may follow them, which is left
  * out if it is empty. */
-#define WIRE_FIELDS_MAX 10
+#define WIRE_FIELDS_MAX 7
 struct wire_shape {
     uint8_t count;
     struct wire_field fields[WIRE_FIELDS_MAX];

@@ -383,9 +383,9 @@ static void put_flags(struct api *api, struct json_writer *json)
     writer_put_string(json, "address_warning", cluster_network_warning(warning));
 }
 
-/* Returns who can give jobs without any credential, or NULL if nobody can. Members before 1.4.0 do
- * not announce whether they are open, and no member knows about a proxy in front of it. So if this
- * node needs no token, any member with a public URL counts as open. */
+/* Returns who can give jobs without any credential, or NULL if nobody can. No member knows about a
+ * proxy in front of it. So if this node needs no token, any member with a public URL counts as
+ * open. */
 static const char *node_open_to(const struct api *api)
 {
     const struct api_options *options = &api->options;

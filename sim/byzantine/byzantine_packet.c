@@ -91,23 +91,15 @@ static struct wire_message ask_members(struct random *random)
 
 static struct wire_message ask_log(const struct log *log, struct random *random)
 {
-    uint64_t what = random_below(random, 3);
+    bool is_pull = random_below(random, 2) == 0;
     uint64_t number = random_next(random);
 
-    switch (what) {
-    case 0:
+    if (is_pull)
         return (struct wire_message){.type = WIRE_PULL,
                                      .pull = {.request = number,
                                               .home = log->home,
                                               .epoch = log->epoch,
                                               .window_bytes = number % 2 ? 1u << 18 : 1u << 14}};
-    case 1:
-        return (struct wire_message){
-            .type = WIRE_ROOT_PULL,
-            .buckets = {
-                .request = number, .home = log->home, .epoch = log->epoch, .number = number % 4}};
-    default: break;
-    }
     return (struct wire_message){.type = WIRE_RANGE,
                                  .range = {.request = number,
                                            .is_last = true,

@@ -180,8 +180,6 @@ static const struct setting_info table[SETTINGS] = {
 
     [SET_LATER_NODES] = {"later_nodes", S, "nodes", 1, 16384, 4, true, NULL,
                          "number of nodes that run a newer release"},
-    [SET_PROTOCOL] = {"protocol", S, "", 1, PROTOCOL_VERSION, PROTOCOL_VERSION, true, NULL,
-                      "protocol version that all nodes use"},
     [SET_REFUSALS] =
         {"refusals", N, "", 0, 1, 1, true, "filtered|answered",
          "whether a host replies with ICMP \"port unreachable\" when the node's process is gone"},
@@ -243,7 +241,6 @@ void settings_to_config(const struct settings *settings, struct gossip_config *c
     *config = (struct gossip_config){0};
     gossip_config_defaults(config);
     config->variant = gossip_variant((enum gossip_detector)setting(settings, SET_DETECTOR));
-    config->protocol_version = (uint32_t)setting(settings, SET_PROTOCOL);
     config->probe_interval_ms = (uint32_t)setting(settings, SET_PROBE_INTERVAL_MS);
     config->probe_timeout_max_ms = (uint32_t)setting(settings, SET_PROBE_TIMEOUT_MAX_MS);
     config->probe_indirect_count = (uint32_t)setting(settings, SET_PROBE_INDIRECT);

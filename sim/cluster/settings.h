@@ -109,7 +109,6 @@ enum setting {
     /* Belongs to GROUP_SCENARIO, but new settings go at the end: a setting's number seeds its
      * random generator, so renumbering settings would change the results of existing seeds. */
     SET_LATER_NODES,
-    SET_PROTOCOL,
     /* Belongs to GROUP_NETWORK, but is at the end so that older settings keep their numbers, which
      * seed their random generators. */
     SET_REFUSALS,

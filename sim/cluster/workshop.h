@@ -16,7 +16,7 @@ struct workshop; /* defined in workshop.c */
 /* Creates the workers. All nodes must be running. `draw_ms` returns how long the next job takes. */
 struct workshop *workshop_new(struct cluster *, size_t workers, double (*draw_ms)(struct random *));
 void workshop_free(struct workshop *);
-/* Ignores the workers' reputation, as in release 1.2.0. */
+/* Ignores the workers' reputation. */
 void workshop_take_turns(struct workshop *);
 
 /* How a worker differs from the others. */

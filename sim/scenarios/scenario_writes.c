@@ -41,9 +41,9 @@ const struct scenario scenario_writes = {
     .sizes = (const size_t[]){3, 5, 0},
     .takes = TAKES(
         {SET_REPETITIONS, 10}, {SET_PEERS, 8}, {SET_OPERATORS, 2}, {SET_TTL_S, 60},
-        {SET_HEARTBEAT_S, 3}, {SET_OPERATIONS_PER_S, 0.01}, {SET_FAULTS_S, 30}, {SET_PROTOCOL, 0},
-        {SET_START, 1}, {SET_SEEDS, 3}, {SET_DELETE_KEEP_S, 90}, {SET_CUT, 8}, {SET_CUT_ONE_WAY, 4},
-        {SET_CRASH, 8}, {SET_LEAVE, 4}, {SET_PAUSE, 8}, {SET_BLOCK, 4}, {SET_CLOCK_SKEW, 6},
+        {SET_HEARTBEAT_S, 3}, {SET_OPERATIONS_PER_S, 0.01}, {SET_FAULTS_S, 30}, {SET_START, 1},
+        {SET_SEEDS, 3}, {SET_DELETE_KEEP_S, 90}, {SET_CUT, 8}, {SET_CUT_ONE_WAY, 4}, {SET_CRASH, 8},
+        {SET_LEAVE, 4}, {SET_PAUSE, 8}, {SET_BLOCK, 4}, {SET_CLOCK_SKEW, 6},
         {SET_CLOCK_JUMP_HOUR, 2}, {SET_CLIENT_SILENT, 60}, {SET_REPLACE, 6}, {SET_CRASH_ALL, 4},
         {SET_POWER_CUT, 6}, {SET_DISK_SLOW, 8}, {SET_DISK_FULL, 8}, {SETTINGS_FAULTS, 0}),
     .change = writes_change,

@@ -48,8 +48,6 @@ static void walk_message(const struct wire_message *message)
     case WIRE_ANNOUNCE:
     case WIRE_HEAD_PULL: walk_list(message->announce.entries, 0); break;
     case WIRE_RANGE: walk_list(message->range.batch.statements, 0); break;
-    case WIRE_ROOT_PAGE:
-    case WIRE_BUCKET: walk_list(message->buckets.list, 0); break;
     default: break;
     }
 }

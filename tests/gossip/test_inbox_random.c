@@ -15,6 +15,7 @@
 #include "gossip/core/letter.h"
 #include "gossip/records/log.h"
 #include "gossip/records/logs.h"
+#include "gossip/wire/wire_shape.h"
 #include "tests/gossip/lone.h"
 #include "tests/scenario/scene.h"
 
@@ -312,13 +313,12 @@ static void fill_records(struct wire_message *message, struct some_list *list)
         message->list.entries = some_entries(list, 5 + roll(2));
         break;
     case WIRE_PULL:
-    case WIRE_ROOT_PULL:
         message->pull.request = some_number();
         message->pull.home = some_tag();
         message->pull.epoch = CAST_EPOCH;
         message->pull.after = some_number();
         message->pull.window_bytes = some_number();
-        message->pull.is_reset = message->type == WIRE_PULL && roll(2) == 0;
+        message->pull.is_reset = roll(2) == 0;
         break;
     case WIRE_MANIFEST:
         message->manifest.request = some_answer(WIRE_PULL);
@@ -370,24 +370,10 @@ static void fill_membership(struct wire_message *message, struct some_list *list
     }
 }
 
-static void fill_letter(struct wire_message *message)
+static void fill_stream(struct wire_message *message)
 {
-    struct span text = some_bytes(roll(2) == 0 ? LETTER_PART_BYTES : 900);
-    if (message->type == WIRE_LETTER) {
-        message->letter.number = some_number();
-        message->letter.epoch = cast->core->epoch;
-        message->letter.seq = some_number();
-        message->letter.left_ms = some_number();
-        message->letter.size = roll(2) == 0 ? text.len : some_number();
-        message->letter.index = roll(3);
-        message->letter.from = some_peer();
-        message->letter.to = some_peer();
-        message->letter.part = text;
-    } else if (message->type == WIRE_LETTER_ACK) {
-        message->letter_ack.number = some_answer(WIRE_LETTER);
-        message->letter_ack.fate = roll(LETTER_FATES + 1);
-        message->letter_ack.parts[0] = some_number();
-    } else if (message->type == WIRE_STREAM) {
+    struct span text = some_bytes(900);
+    if (message->type == WIRE_STREAM) {
         message->stream = (struct stream_part){.epoch = cast->core->epoch,
                                                .lane = roll(9),
                                                .session = 1 + roll(2),
@@ -445,20 +431,15 @@ static void fill_rest(struct wire_message *message, struct some_list *list, stru
         message->confirmed.logs = some_entries(list, 3);
         message->confirmed.is_shown = roll(4) > 0;
         break;
-    case WIRE_PROOF:
-        message->proof.requester = some_tag();
-        message->proof.random = some_number();
-        message->proof.signature = span_of(asked, roll(2) == 0 ? roll(2) : SIGN_BYTES);
-        break;
     default: fill_membership(message, list); break;
     }
 }
 
 static void fill(struct wire_message *message, struct some_list *list, struct blob **command)
 {
-    if (message->type >= WIRE_LETTER && message->type <= WIRE_STREAM_ACK)
-        fill_letter(message);
-    else if ((message->type >= WIRE_ANNOUNCE && message->type <= WIRE_ROOT_PULL) ||
+    if (message->type == WIRE_STREAM || message->type == WIRE_STREAM_ACK)
+        fill_stream(message);
+    else if ((message->type >= WIRE_ANNOUNCE && message->type <= WIRE_HEAD_PULL) ||
              message->type == WIRE_MANIFEST)
         fill_records(message, list);
     else
@@ -478,8 +459,7 @@ static void say_something(void)
     struct blob *command = NULL;
     struct wire_message message = {.type = (enum wire_type)(1 + roll(WIRE_TYPES - 1))};
     speaker = roll(ACTORS);
-    if (message.type != WIRE_JOIN && message.type != WIRE_ROOT_PAGE &&
-        message.type != WIRE_BUCKET_PULL && message.type != WIRE_BUCKET) {
+    if (message.type != WIRE_JOIN && wire_shape_of(message.type) != NULL) {
         fill(&message, &list, &command);
         if (fits(&message))
             cast_say(cast, speaker, &message);
@@ -505,7 +485,6 @@ static void listen_to(const struct wire_message *message, size_t to)
     case WIRE_SPREAD_BATCH:
     case WIRE_SPREAD_NEWS: remember(message->type, message->spread.token, to); break;
     case WIRE_CONFIRM: remember(message->type, message->confirm.request, to); break;
-    case WIRE_LETTER: remember(message->type, message->letter.number, to); break;
     case WIRE_STREAM:
         remember(WIRE_STREAM, message->stream.session, to);
         remember(WIRE_STREAM_ACK, message->stream.number, to);

@@ -11,12 +11,11 @@ TestSuite(member_cost, .fini = cast_end);
 
 #define MANY 500
 
-/* The member runs the previous protocol version, as during a rolling upgrade. */
+/* The core has the next protocol version, as during a rolling upgrade. */
 static void older_member_add(struct cast *cast, uint64_t number)
 {
     struct alive alive = sample_alive(&cast->actors[0].pair);
     number_to_bytes(number, alive.id.bytes);
-    alive.protocol_version = PROTOCOL_VERSION - 1;
     members_insert(cast->core,
                    life_read(statement_of_alive(&alive, &cast->actors[0].pair, &cast->scope)));
     effects_run(cast->core);
@@ -37,7 +36,10 @@ Test(member_cost, a_death_visits_neither_all_members_nor_all_streams)
 {
     if (!instructions_can_count())
         cr_skip_test("instructions cannot be counted in this build");
-    struct cast *cast = cast_new(NULL, 1, 1);
+    struct gossip_config config;
+    cast_config(&config);
+    config.protocol_version++;
+    struct cast *cast = cast_new(&config, 1, 1);
     gossip_set_group(cast->core, cast->now, 1, &(struct gossip_group_size){.members = 1});
     cr_assert_gt(cast->core->groups->version, 0, "a subscription opens a stream to each member");
     for (uint64_t tag = 1; tag <= 3; tag++)

@@ -84,11 +84,8 @@ void stage_member(struct http_stage *stage, uint64_t tag, const char *name, cons
         .http_url = span_of_text("http://192.0.2.1:4780"),
         .addresses = {{.family = ADDR_IPV4, .ip = {192, 0, 2, 1}, .port = 4747}},
         .address_count = 1,
-        .protocol_version = release[0] == '\0'              ? 1
-                            : strcmp(release, "1.2.0") == 0 ? JOB_CONTENT_VERSION - 1
-                            : strcmp(release, "1.3.0") == 0 ? JOB_CONTENT_VERSION
-                                                            : PROTOCOL_VERSION,
-        .oldest = release[0] == '\0' ? 0 : 1,
+        .protocol_version = PROTOCOL_VERSION,
+        .oldest = PROTOCOL_VERSION_MIN,
         .release = span_of_text(release),
     };
     struct gossip_event event = {.kind = GOSSIP_EVENT_MEMBER};

@@ -59,8 +59,7 @@ void stage_wait(struct http_stage *, uint64_t ms);
 /* Delivers an event, as if it came from the gossip core, and releases the event's content. */
 void stage_event(struct http_stage *, struct gossip_event);
 void stage_status(struct http_stage *, bool synced, bool converged);
-/* Reports that a member is alive. `release` is "" for 0.1.0, which did not announce its release.
- * "1.2.0" is the last release that sends jobs as JSON. */
+/* Reports that a member is alive. */
 void stage_member(struct http_stage *, uint64_t tag, const char *name, const char *release);
 void stage_home(struct http_stage *, uint64_t tag, enum home_presence, uint64_t since_wall_ms);
 

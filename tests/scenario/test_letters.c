@@ -50,22 +50,15 @@ static void write_one(struct cluster *c, size_t step)
         cluster_ask_send(c, node, id, to, step % 7 == 0 ? 20000 : 300);
 }
 
-/* Runs a cluster whose peers send each other letters (messages) while nodes fail. With `is_mixed`,
- * the nodes with even numbers run an older protocol version. */
-static void live(uint64_t seed, bool is_mixed)
+/* Runs a cluster whose peers send each other letters (messages) while nodes fail. */
+static void live(uint64_t seed)
 {
-    struct gossip_config config = {0};
-    gossip_config_defaults(&config);
-    config.protocol_version -= is_mixed;
     struct cluster *c = scene_new(&(struct cluster_options){.nodes = NODES_COUNT,
-                                                            .config = &config,
                                                             .seed = seed,
                                                             .loss = 0.1,
                                                             .duplicate = 0.1,
                                                             .reorder = 0.1,
                                                             .jitter_ms = 5});
-    for (size_t i = 1; i < NODES_COUNT && is_mixed; i += 2)
-        cluster_set_later(c, i, true);
     cluster_boot(c);
     for (size_t i = 0; i < PEERS; i++)
         settle_at(c, i, i % NODES_COUNT);
@@ -85,7 +78,7 @@ static void live(uint64_t seed, bool is_mixed)
 Test(letters, homes_that_crash_and_stall_deliver_nothing_twice_or_late)
 {
     for (uint64_t seed = 1; seed <= scene_seeds(6); seed++)
-        live(seed, seed % 2 == 0);
+        live(seed);
 }
 
 /* The home node of a letter's receiver has crashed. Nobody knows whether it delivered the first

@@ -10,14 +10,11 @@ TestSuite(many_homes, .fini = scene_end);
 #define HOMES 40
 
 /* Registers one peer at each node. Checks the counts per 100 deliveries of a write to a node. */
-static void assert_cost(uint32_t protocol_version, uint64_t least, uint64_t most)
+Test(many_homes, write_costs_one_verification_and_one_hop)
 {
-    struct gossip_config config = {0};
+    struct cluster *c = scene_new(&(struct cluster_options){.nodes = HOMES});
     char id[16];
 
-    gossip_config_defaults(&config);
-    config.protocol_version = protocol_version;
-    struct cluster *c = scene_new(&(struct cluster_options){.nodes = HOMES, .config = &config});
     for (size_t i = 0; i < HOMES; i++)
         cluster_start(c, i);
     cr_assert_leq(cluster_wait_everywhere(c, all_alive(), 15000), 15000);
@@ -34,18 +31,8 @@ static void assert_cost(uint32_t protocol_version, uint64_t least, uint64_t most
                          after.spread_sent - before.spread_sent};
     for (size_t i = 0; i < 2; i++) {
         uint64_t share = 100 * counts[i] / HOMES / (HOMES - 1);
-        cr_assert(share >= least && share <= most, "count %zu is %u", i, (unsigned)share);
+        cr_assert(share >= 100 && share <= 110, "count %zu is %u", i, (unsigned)share);
     }
     for (size_t i = 0; i < HOMES; i++)
         cr_assert_eq(cluster_status(c, i).logs_behind, 0);
-}
-
-Test(many_homes, write_costs_one_verification_and_one_hop)
-{
-    assert_cost(PROTOCOL_VERSION, 100, 110);
-}
-
-Test(many_homes, older_members_get_a_separate_head)
-{
-    assert_cost(8, 200, 210);
 }

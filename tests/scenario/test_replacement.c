@@ -13,7 +13,7 @@ TestSuite(replacement, .fini = scene_end);
 #define HOUR_S          3600
 
 /* Starts the first `running` nodes. They ask to be forgotten 5 s after they stop. */
-static struct cluster *ephemeral_cluster(size_t running, size_t nodes, uint32_t protocol_version)
+static struct cluster *ephemeral_cluster(size_t running, size_t nodes)
 {
     struct gossip_config config = {0};
 
@@ -22,7 +22,6 @@ static struct cluster *ephemeral_cluster(size_t running, size_t nodes, uint32_t 
     config.delete_keep_min_ms = KEEP_MS;
     config.deletions_max = DELETIONS_LIMIT;
     config.orphan_grace_ms = 20000;
-    config.protocol_version = protocol_version;
     struct cluster *c = scene_new(&(struct cluster_options){.nodes = nodes, .config = &config});
     for (size_t i = 0; i < running; i++)
         cluster_start(c, i);
@@ -72,18 +71,16 @@ static void leave_orphan(struct cluster *c, size_t home)
 
 Test(replacement, new_node_gets_the_deletion_of_a_forgotten_member)
 {
-    for (uint32_t version = 8; version <= PROTOCOL_VERSION; version++) {
-        struct cluster *c = ephemeral_cluster(3, 4, version);
+    struct cluster *c = ephemeral_cluster(3, 4);
 
-        leave_orphan(c, 2);
-        cr_assert_eq(cluster_deregister(c, 1, "web"), RESULT_OK);
-        cluster_leave(c, 1);
-        cluster_run_for(c, 60000);
-        join_through(c, 3, 0);
-        cr_assert(cluster_holds_everywhere(c, peer_hidden("web")));
-        cr_assert_eq(cluster_status(c, 3).members, 2, "forgotten members stay forgotten");
-        assert_digests_agree(c);
-    }
+    leave_orphan(c, 2);
+    cr_assert_eq(cluster_deregister(c, 1, "web"), RESULT_OK);
+    cluster_leave(c, 1);
+    cluster_run_for(c, 60000);
+    join_through(c, 3, 0);
+    cr_assert(cluster_holds_everywhere(c, peer_hidden("web")));
+    cr_assert_eq(cluster_status(c, 3).members, 2, "forgotten members stay forgotten");
+    assert_digests_agree(c);
 }
 
 Test(replacement, isolated_node_gets_a_deletion_whose_signer_has_left_crashed_or_restarted)
@@ -91,7 +88,7 @@ Test(replacement, isolated_node_gets_a_deletion_whose_signer_has_left_crashed_or
     enum { LEAVES, CRASHES, RESTARTS_OFTEN };
 
     for (int signer = LEAVES; signer <= RESTARTS_OFTEN; signer++) {
-        struct cluster *c = ephemeral_cluster(6, 6, PROTOCOL_VERSION);
+        struct cluster *c = ephemeral_cluster(6, 6);
 
         leave_orphan(c, 2);
         cluster_isolate(c, 3);
@@ -117,7 +114,7 @@ Test(replacement, isolated_node_gets_a_deletion_whose_signer_has_left_crashed_or
 Test(replacement, side_that_forgot_a_member_gets_its_records)
 {
     for (int crashes = 0; crashes <= 1; crashes++) {
-        struct cluster *c = ephemeral_cluster(7, 7, PROTOCOL_VERSION);
+        struct cluster *c = ephemeral_cluster(7, 7);
 
         cluster_cut(c, NODES(0, 1, 2), NODES(3, 4, 5, 6));
         cr_assert_eq(cluster_register_ttl(c, 6, "web", HOUR_S), RESULT_OK);
@@ -136,7 +133,7 @@ Test(replacement, side_that_forgot_a_member_gets_its_records)
 Test(replacement, constant_replacement_keeps_neither_deletions_nor_members)
 {
     for (size_t signer = 0; signer <= 1; signer++) {
-        struct cluster *c = ephemeral_cluster(2, 10, PROTOCOL_VERSION);
+        struct cluster *c = ephemeral_cluster(2, 10);
 
         register_and_deregister(c, signer, "job", 10);
         for (size_t i = 2; i < 10; i++) {
@@ -153,7 +150,7 @@ Test(replacement, constant_replacement_keeps_neither_deletions_nor_members)
 /* The last operations of a crashed node are in no HEAD, so nothing proves them once they expire. */
 Test(replacement, new_node_agrees_on_a_log_whose_last_operations_have_run_out)
 {
-    struct cluster *c = ephemeral_cluster(4, 5, PROTOCOL_VERSION);
+    struct cluster *c = ephemeral_cluster(4, 5);
 
     register_and_deregister(c, 1, "lasting", HOUR_S);
     cluster_run_for(c, 1000);
@@ -169,7 +166,7 @@ Test(replacement, new_node_agrees_on_a_log_whose_last_operations_have_run_out)
 
 Test(replacement, node_that_missed_a_departure_forgets_the_member_too)
 {
-    struct cluster *c = ephemeral_cluster(4, 4, PROTOCOL_VERSION);
+    struct cluster *c = ephemeral_cluster(4, 4);
 
     cluster_isolate(c, 3);
     cluster_leave(c, 2);
@@ -182,7 +179,7 @@ Test(replacement, node_that_missed_a_departure_forgets_the_member_too)
 
 Test(replacement, one_deregistration_per_peer_remains)
 {
-    struct cluster *c = ephemeral_cluster(3, 3, PROTOCOL_VERSION);
+    struct cluster *c = ephemeral_cluster(3, 3);
 
     for (size_t i = 0; i < 3; i++)
         register_and_deregister(c, i, "job", HOUR_S);
@@ -196,7 +193,7 @@ Test(replacement, one_deregistration_per_peer_remains)
 
 Test(replacement, limit_of_deletions_rejects_only_unknown_peers)
 {
-    struct cluster *c = ephemeral_cluster(2, 2, PROTOCOL_VERSION);
+    struct cluster *c = ephemeral_cluster(2, 2);
     struct gossip_registration unknown = cluster_registration("new", 60);
     struct gossip_registration known = cluster_registration("job-0", 60);
     char id[16];
@@ -219,7 +216,7 @@ Test(replacement, limit_of_deletions_rejects_only_unknown_peers)
 Test(replacement, repeated_registration_counts_at_a_node_that_started_during_a_partition)
 {
     for (size_t node = 0; node <= 3; node += 3) { /* the seed restarts, or a new node starts */
-        struct cluster *c = ephemeral_cluster(3, 4, PROTOCOL_VERSION);
+        struct cluster *c = ephemeral_cluster(3, 4);
 
         cluster_isolate(c, node);
         if (node == 0) {

@@ -195,49 +195,6 @@ Test(reports, delayed_change_spares_a_later_one)
     expect_peer(c, 1, HEALTH_UNKNOWN, false);
 }
 
-/* Returns nodes that can each be rolled back. Their peer is in maintenance, and has moved to
- * node 1. With an exit, node 0 keeps a deletion that has the stamp with which the maintenance
- * began. */
-static struct cluster *moved_in_maintenance(bool has_exited)
-{
-    struct gossip_config config = {0};
-
-    gossip_config_defaults(&config);
-    config.protocol_version = REPORTS_VERSION - 1;
-    struct cluster *c = scene_new(&(struct cluster_options){.config = &config});
-    for (size_t i = 0; i < 3; i++)
-        cluster_set_later(c, i, true);
-    cluster_boot(c);
-    write_port(c, 0, 1);
-    report(c, 0, maintain);
-    if (has_exited)
-        send_command(c, 0,
-                     (struct command){COMMAND_DEREGISTER, .change.reason = span_of_text("killed")});
-    write_port(c, 1, 2);
-    cluster_run_for(c, 10000);
-    expect_peer(c, 2, HEALTH_UNKNOWN, true);
-    return c;
-}
-
-Test(reports, maintenance_that_ends_beside_an_older_member_stays_ended)
-{
-    for (int has_exited = 0; has_exited < 2; has_exited++) {
-        struct cluster *c = moved_in_maintenance(has_exited);
-
-        for (int is_upgraded = 0; is_upgraded < 2; is_upgraded++) {
-            cluster_crash(c, 2);
-            cluster_set_later(c, 2, is_upgraded);
-            cluster_start(c, 2);
-            cluster_run_for(c, 5000);
-            if (!is_upgraded)
-                report(c, 1, resume);
-        }
-        write_port(c, 1, 3);
-        cluster_run_for(c, 100);
-        expect_peer(c, 3, HEALTH_UNKNOWN, false);
-    }
-}
-
 Test(reports, repetitions_cost_no_signature_on_a_healthy_network)
 {
     for (int is_report = 0; is_report < 2; is_report++) {

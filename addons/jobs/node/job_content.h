@@ -7,8 +7,8 @@
  *     format (1 byte) | fields of the header | 0 (1 byte) | body
  *
  * Each field consists of its id (1 byte), its length (2 bytes) and its value. Numbers are big
- * endian. Readers skip fields that they do not know. Version 1.2.0 writes a JSON object instead
- * (job_json.h), which readers recognise by its "{". */
+ * endian. Readers skip fields that they do not know. They also accept a JSON object
+ * (job_json.h), which they recognise by its "{". */
 #pragma once
 
 #include <stdbool.h>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* job_json.h - converts jobs and answers to and from members of a JSON object
  *
- * Clients of GET /v1/connect read and write this format. Nodes that run 1.2.0 also use it among
- * themselves:
+ * Clients of GET /v1/connect read and write this format. A node of 1.11.0 also sends it to a
+ * node that is missing from its view:
  *
  *     {"from": peer_id, "data": any JSON, "encoding": "base64", "content_type": ..., "status": ...,
  *      "headers": {...}, "error": "a sentence"}

@@ -15,9 +15,7 @@
 #include "base/span.h"
 #include "gossip/base/limits.h"
 
-/* Means that names of models do not count for the archetypes before it in a query. Older nodes skip
- * an empty parameter, but would refuse a new one. Those of 1.4.0 apply it to the first archetype
- * only, unless it ends the query. */
+/* Means that names of models do not count for the archetypes before it in a query. */
 #define JOB_QUERY_OWN "&exclude="
 static_assert(sizeof "&key=" + JOB_KEY_MAX_BYTES + sizeof JOB_QUERY_OWN <=
                   JOB_QUERY_ADDED_MAX_BYTES,

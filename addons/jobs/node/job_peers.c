@@ -78,8 +78,7 @@ bool job_peer_offer_quick(struct api *api, uint64_t job, struct span query)
         return false;
     const struct view_member *home =
         view_member_find(&api->view, view_home_of(&api->view, peer)->tag);
-    if (home == NULL || home->state > MEMBER_SUSPECT || addon_is_off_at(home, JOBS_FLAG) ||
-        !(home->is_self || view_member_reads(home, WORKER_POLL_VERSION)))
+    if (home == NULL || home->state > MEMBER_SUSPECT || addon_is_off_at(home, JOBS_FLAG))
         return false;
     buffer_init_in(&quick, room, sizeof room);
     job_peer_set_begin(&quick, true);

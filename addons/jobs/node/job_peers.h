@@ -3,7 +3,7 @@
  *
  * Such a query is "=", a NUL, a letter, and the ids, each followed by a NUL. Clients cannot send
  * one, since to them it names a single peer, and no peer's id has a NUL. With the letter "q", the
- * job is quick, and does not wait for a free slot. Only nodes of WORKER_POLL_VERSION know this. */
+ * job is quick, and does not wait for a free slot. */
 #pragma once
 
 #include <stdbool.h>

@@ -28,8 +28,7 @@ bool model_jobs_is_shadowed(const struct api *api, const struct peer_query *quer
     return false;
 }
 
-/* Precedes a model's name in a set of peers. No ID has this byte, so nodes of 1.4.0 see a peer that
- * does not exist. */
+/* Precedes a model's name in a set of peers. No ID has this byte. */
 #define MODEL_MARK '\1'
 
 bool model_jobs_put_query(struct buffer *out, const struct api *api, const struct peer_query *query,
@@ -46,8 +45,7 @@ bool model_jobs_put_query(struct buffer *out, const struct api *api, const struc
             buffer_add(out, &(char){MODEL_MARK}, 1);
             (void)job_peer_set_add(out, query->archetypes[i]);
         }
-    return out->len > plain_len && home != NULL &&
-           (home->is_self || view_member_reads(home, WORKER_POLL_VERSION));
+    return out->len > plain_len && home != NULL;
 }
 
 bool model_jobs_query_is_shadowed(const struct api *api, struct span query)

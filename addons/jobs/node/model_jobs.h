@@ -8,7 +8,7 @@
 #include "base/buffer.h"
 
 /* Ends the query of a job that may match names of models. It distinguishes the job from a request
- * to a URL, which may reach a model despite a worker. Older nodes skip the empty parameter. */
+ * to a URL, which may reach a model despite a worker. */
 #define JOB_QUERY_MODELS "&"
 
 struct api;

@@ -160,8 +160,7 @@ bool connected_worker_answered(struct api *, const struct connected_worker *, ui
                                enum job_part, struct span text, size_t bytes);
 
 /* These functions let a worker move to another node together with its jobs. See
- * jobs_worker_may_move, jobs_worker_move and jobs_worker_brings in jobs.h. */
-bool connected_worker_may_move(const struct api *, const struct connected_worker *);
+ * jobs_worker_move and jobs_worker_brings in jobs.h. */
 void connected_worker_move(struct api *, const struct connected_worker *);
 uint64_t connected_worker_brings(struct api *, const struct connected_worker *,
                                  const struct job_ticket *);

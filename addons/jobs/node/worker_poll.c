@@ -367,8 +367,7 @@ void worker_poll_remember(struct api *api, struct span peer_id, uint64_t key)
     number_put(&note, NOTE_SERVED, 1);
     number_put(&note, key, 8);
     buffer_add_span(&note, peer_id);
-    if (view_member_reads(view_member_find(&api->view, node), WORKER_POLL_VERSION))
-        (void)work_tell(api, node, 0, buffer_span(&note));
+    (void)work_tell(api, node, 0, buffer_span(&note));
 }
 
 void worker_polls_hear(struct api *api, uint64_t node, struct span text)

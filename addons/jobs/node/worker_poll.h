@@ -17,7 +17,6 @@
 #include "base/table.h"
 #include "gossip/base/limits.h"
 
-#define WORKER_POLL_VERSION 7 /* protocol version of the nodes that answer */
 /* Limits the notes that one request causes. Larger pools are routed by their records. */
 #define WORKER_POLL_PEERS_MAX 128
 #define WORKER_POLL_KEYS_MAX  8

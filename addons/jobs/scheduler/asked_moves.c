@@ -61,12 +61,10 @@ static void job_leave(struct jobs *jobs, struct job *job, const struct job_ticke
 
 /* Lets the client continue its job on another node. If no worker has started the job, the client
  * just submits it again there. Otherwise, the worker's node must first agree to hold back the
- * answer until the client has arrived. That is impossible while the worker itself is moving, or if
- * its node runs release 1.2.0. */
+ * answer until the client has arrived. That is impossible while the worker itself is moving. */
 void asked_let_go(struct jobs *jobs, uint64_t number, uint64_t secret)
 {
     struct job *job = job_find(&jobs->asked, number);
-    const struct jobs_config *config = &jobs->config;
     uint8_t room[NOTE_TICKET_BYTES];
 
     if (job == NULL)
@@ -76,8 +74,7 @@ void asked_let_go(struct jobs *jobs, uint64_t number, uint64_t secret)
         job_leave(jobs, job, &(struct job_ticket){0});
         return;
     }
-    if (!job->is_granted || job->granted_to == 0 || job->granted_to == job->held_at ||
-        (config->lets_move != NULL && !config->lets_move(config->host, job->granted_to)))
+    if (!job->is_granted || job->granted_to == 0 || job->granted_to == job->held_at)
         return;
     job->held_at = job->granted_to;
     job->hold_secret = secret;

@@ -237,13 +237,6 @@ bool jobs_answer(struct jobs *jobs, uint64_t now_ms, uint64_t worker, uint64_t r
     return offer_answer(jobs, worker, run, part, text, bytes);
 }
 
-bool jobs_worker_may_move(const struct jobs *jobs, uint64_t number)
-{
-    const struct worker *worker = worker_find(&jobs->workers, number);
-
-    return worker != NULL && offers_may_move(jobs, worker);
-}
-
 void jobs_worker_move(struct jobs *jobs, uint64_t now_ms, uint64_t number, uint64_t secret)
 {
     struct worker *worker = worker_find(&jobs->workers, number);

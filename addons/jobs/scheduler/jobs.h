@@ -40,9 +40,6 @@ struct jobs_config {
     /* Returns false if a search through thousands of workers should pause for a millisecond. If it
      * is NULL, searches never pause. */
     bool (*has_time)(void *host);
-    /* Returns true if `node` supports moving workers and clients while their jobs are running. If
-     * it is NULL, all nodes do. */
-    bool (*lets_move)(void *host, uint64_t node);
     /* Returns true if jobs with this query end at once, and so need no free slot. May be NULL. */
     bool (*is_quick)(struct span query);
     void *host;
@@ -52,7 +49,7 @@ struct jobs *jobs_new(const struct jobs_config *, uint64_t now_ms);
 /* Frees everything. Does not notify clients, workers or other nodes. */
 void jobs_free(struct jobs *);
 
-/* From now on, free workers take turns, whatever their reputation, as in release 1.2.0. The
+/* From now on, free workers take turns, whatever their reputation. The
  * simulator uses this to compare taking turns with choosing by reputation. */
 void jobs_take_turns(struct jobs *);
 
@@ -168,8 +165,6 @@ bool jobs_answer(struct jobs *, uint64_t now_ms, uint64_t worker, uint64_t run, 
 
 /* --- Workers that go to another node and take their jobs along --- */
 
-/* Returns true if all running jobs of this worker can move with it to another node. */
-bool jobs_worker_may_move(const struct jobs *, uint64_t worker);
 /* Starts moving the worker's jobs to another node. Call this once the worker has promised to send
  * nothing more to this node. JOB_MOVED follows for each job, with a ticket that contains
  * `secret`. */

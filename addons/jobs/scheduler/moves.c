@@ -25,17 +25,6 @@
 
 /* --- The node that the worker leaves --- */
 
-bool offers_may_move(const struct jobs *jobs, const struct worker *worker)
-{
-    const struct offer *offer;
-
-    LIST_FOREACH(offer, &worker->offers, of_worker)
-        if (offer->state == OFFER_RUNS && jobs->config.lets_move != NULL &&
-            !jobs->config.lets_move(jobs->config.host, offer->node))
-            return false;
-    return true;
-}
-
 static void offer_move(struct jobs *jobs, struct offer *offer)
 {
     uint8_t room[NOTE_TICKET_BYTES];

@@ -19,13 +19,12 @@ struct letter;
 enum note_kind {
     /* Sent by the job's owner (the node to which the client is connected): */
     /* Offers a job. query: selects workers; flag: enum offer_flag; number: hash that identifies the
-     * requester, or 0 if the owner runs 1.2.0; text: the job's content, with OFFER_MAY_START. */
+     * requester, or 0; text: the job's content, with OFFER_MAY_START. */
     NOTE_OFFER = 1,
     NOTE_GRANT, /* accepts a claim; number: copied from the claim; text: the job's content */
     NOTE_GONE,  /* withdraws a job; flag: 1 if it has timed out */
     /* The client has read more of the answer. number: bytes read since the last NOTE_READ; text:
-     * the next piece of the job's content, if the worker has asked for it (release 1.2.0 ignores
-     * it). */
+     * the next piece of the job's content, if the worker has asked for it. */
     NOTE_READ,
     /* Sent to the job's owner: */
     NOTE_WAITS, /* all suitable workers are busy; gives back the right to start the job */
@@ -40,8 +39,7 @@ enum note_kind {
      * bytes it counts as, or 0 for its length. */
     NOTE_PART,
     NOTE_LOST, /* the worker was lost */
-    /* The remaining kinds are for workers and clients that take their jobs to another node. Release
-     * 1.2.0 does not support them. */
+    /* The remaining kinds are for workers and clients that take their jobs to another node. */
     NOTE_MOVES, /* the worker wants to move to another node; text: a secret to recognise it there */
     NOTE_MOVED, /* to the worker's node: the answer so far has arrived, so the worker may go */
     NOTE_HERE,  /* the worker has moved to this node; text: the secret from its NOTE_MOVES */

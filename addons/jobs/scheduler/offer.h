@@ -68,7 +68,7 @@ static inline enum job_outcome offer_outcome(const struct offer *offer, enum job
 
 struct offer *offer_find(const struct offers *, uint64_t node, uint64_t job);
 /* Creates an offer for a job from a client of `node`, and queues it with other jobs that have the
- * same query. `asker` is 0 if the requester is unknown, as with release 1.2.0. All such clients of
+ * same query. `asker` is 0 if the requester is unknown. All such clients of
  * a node count as one requester. */
 struct offer *offer_new(struct jobs *, uint64_t node, uint64_t job, struct kind *, uint32_t asker);
 /* Takes an offer from the queue, and assigns it to a worker. */

@@ -317,7 +317,6 @@ void offer_read(struct jobs *jobs, uint64_t node, const struct note *note)
 
     if (offer == NULL || (offer->state != OFFER_RUNS && offer->state != OFFER_MOVES))
         return;
-    /* Release 1.2.0 counts bytes differently, and may report slightly too many. */
     size_t bytes = note->number < offer->unread ? note->number : offer->unread;
     offer->unread -= bytes;
     if (offer->was_brought)

@@ -52,10 +52,9 @@ void offer_not_sent(struct jobs *, uint64_t worker, uint64_t run);
 void offer_answer_status(struct jobs *, uint64_t worker, uint64_t run, unsigned status);
 bool offer_answer(struct jobs *, uint64_t worker, uint64_t run, enum job_part, struct span text,
                   size_t bytes);
-/* The next three functions are for workers that take their jobs with them to another node (see
+/* The next two functions are for workers that take their jobs with them to another node (see
  * jobs.h). */
 
-bool offers_may_move(const struct jobs *, const struct worker *);
 void offers_move(struct jobs *, struct worker *, uint64_t secret);
 uint64_t offer_bring(struct jobs *, struct worker *, const struct job_ticket *, struct span query);
 /* Puts jobs that were reserved for this worker back in the queue, so that other workers can take

@@ -13,7 +13,6 @@
 #include "node/registry/api/api_command.h"
 #include "node/registry/peers/peer_record.h"
 
-#define STATUS_NOTE_VERSION 8 /* the first protocol version with NOTE_PEER_STATUS */
 /* A note has its kind and the status's length in one byte each, the status, and the peer's ID. */
 #define NOTE_HEAD_BYTES 2
 
@@ -69,8 +68,7 @@ static bool change_send(struct api *api, const struct view_peer *peer, const str
 
     if (!is_orphaned && record->home == api->view.own_tag)
         return record_send(api, record, permit);
-    if (!is_orphaned &&
-        view_member_reads(view_member_find(&api->view, record->home), STATUS_NOTE_VERSION))
+    if (!is_orphaned && view_member_find(&api->view, record->home) != NULL)
         return status_note_send(api, record, status);
     return !health_is_node_managed(record) && record_send(api, record, permit);
 }
@@ -94,7 +92,7 @@ const char *peer_status_set(struct api *api, const struct view_peer *peer, struc
     if (metadata.len > room)
         error = "doing: does not fit into this peer's metadata; use a shorter status";
     else if (!change_send(api, peer, &record, status, permit))
-        error = "This peer's home node is unavailable or runs an older release; try again later.";
+        error = "This peer's home node is unavailable; try again later.";
     buffer_free(&metadata);
     return error;
 }

@@ -218,7 +218,7 @@ static void ask_confirm(struct connect *connect, struct http_exchange *exchange,
     api_answer(connect->conn.api, exchange, &(struct api_answer){.status = 204});
 }
 
-/* Clients of 1.4.0 send no `id`, and expect no response. */
+/* A confirmation without an `id` gets a response only if it fails. */
 static bool answered_confirm(struct connect *connect, struct http_exchange *exchange,
                              unsigned status)
 {

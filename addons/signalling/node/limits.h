@@ -20,14 +20,6 @@ static_assert((HTTP_MESSAGE_MAX_BYTES + SEAL_OVERHEAD) / 3 * 4 + 1024 * 50 <= ST
 #define SIGNAL_RETURN_MS 5000
 #define SIGNAL_RETRY_MS  5000 /* delay before trying again to join a room */
 #define KEPT_PEERS_MAX   4096 /* maximum number of peer IDs that one connection can have */
-/* Maximum number of messages that one client may have in progress. This is less than
- * LETTERS_PER_PEER_MAX, to leave room for answers. */
-#define SIGNAL_AUDIENCE_MAX 240
-/* How long to keep messages for members of a room whose registration has not reached us yet. Must
- * exceed the time that a registration takes to reach all nodes, plus the difference between the
- * nodes' clocks. */
-#define SIGNAL_RECENT_MS  5000
-#define SIGNAL_RECENT_MAX 32
 /* Maximum number of offers per announce, as in WebTorrent's own tracker. */
 #define SIGNAL_OFFERS_MAX 82
 /* How long a WebRTC offer can be answered. WebTorrent clients drop their offers after 50 s. */

@@ -97,14 +97,13 @@ static void put_count(struct json_writer *json, struct signal_count count)
 
 /* --- Messages from the client --- */
 
-static void tracker_answer(struct signal_client *client, const struct signal_identity *own,
-                           struct span message)
+static void tracker_answer(struct signal_client *client, struct span message)
 {
     struct signal_identity other;
     struct span to = tracker_member(client, message, "to_peer_id");
 
     if (to.len > 0 && tracker_identity(signal_value(client, message, "info_hash"), to, &other))
-        signal_answer(client, own, &other, message);
+        signal_answer(client, &other, message);
     else
         tracker_fail(client, message, "to_peer_id: must be 20 bytes");
 }
@@ -149,7 +148,7 @@ static void tracker_announce(struct signal_client *client, struct span message)
     if (peer_id.len == 0 || !tracker_identity(info_hash, peer_id, &identity)) {
         tracker_fail(client, message, "info_hash, peer_id: each must be 20 bytes long");
     } else if (tracker_member(client, message, "answer").len > 0) {
-        tracker_answer(client, &identity, message);
+        tracker_answer(client, message);
     } else if (client->counts == NULL) {
         tracker_enter(client, &identity, message);
     } else {

@@ -36,7 +36,7 @@ struct mixture {
 /* Adds a member. Ignores it if it is dead, or if its release is unknown. */
 void mixture_add(struct mixture *, enum member_state, const struct dialect *);
 
-#define OUTDATED_STEP                                                                       \
+#define OUTDATED_STEP                                                                           \
     "upgrade it to Aurora 1.11.0 first, and then to this release; if it has stopped for good, " \
     "run `aurora forget` for it on a node that runs 1.11.0"
 #define OUTDATED_TEXT_BYTES (NODE_NAME_MAX_BYTES + NODE_RELEASE_MAX_BYTES + 256)

@@ -155,8 +155,6 @@ struct view {
     uint64_t absent_digest[2];    /* digest of the homes that have peers and are not present */
     struct view_member **members; /* sorted by tag */
     size_t member_count, member_capacity;
-    /* For each protocol version, the number of members that may not read it. */
-    size_t older_counts[PROTOCOL_VERSION + 1];
     uint64_t alive_sum;     /* checksum of the tags and epochs of the members that are alive */
     size_t networked_count; /* number of other members whose address is not loopback */
     struct fragments fragments;
@@ -244,10 +242,6 @@ size_t view_peer_count(const struct view *);
 /* Returns the index in `members` of the first member whose tag is not lower than this one. */
 size_t view_member_rank(const struct view *, uint64_t tag);
 struct view_member *view_member_find(const struct view *, uint64_t tag);
-/* Returns true if the member is alive, but its release is too old to support groups and jobs. */
-bool view_member_is_old(const struct view_member *);
-/* Returns true if the member is known to understand this protocol version. `member` may be NULL. */
-bool view_member_reads(const struct view_member *, unsigned protocol_version);
 /* Returns the run of a home node (a node that holds leases) with this tag and epoch, or NULL if it
  * is unknown. */
 struct view_home *view_home_find(const struct view *, uint64_t tag, uint64_t epoch);

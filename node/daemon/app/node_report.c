@@ -23,8 +23,6 @@
 #define REPORT_MAX_BYTES (512u << 10)
 /* Long enough to find a relay, and to repeat lost packets several times. */
 #define REPORT_TIMEOUT_MS 4000
-/* Members with a lower protocol version ignore queries. */
-#define REPORT_VERSION    7
 #define REPORT_HEAD_BYTES (2 + NUMBER_BYTES)
 /* How many members' clocks to query (token_clock.h). A single one could be the one that is wrong.
  */
@@ -165,8 +163,7 @@ uint64_t node_reports_query_clocks(struct api *api)
         const struct view_member *member =
             view->members[(api->options.tag + i) % view->member_count];
 
-        if (!member->is_self && member->state == MEMBER_ALIVE &&
-            view_member_reads(member, REPORT_VERSION))
+        if (!member->is_self && member->state == MEMBER_ALIVE)
             tags[count++] = member->tag;
     }
     if (count < CLOCKS_MIN)
@@ -363,9 +360,6 @@ void api_v1_node_report(struct api *api, const struct api_call *call)
         report_own(api, call->exchange);
     else if (member->state >= MEMBER_UNREACHABLE)
         api_error(api, call->exchange, 503, "the node is not reachable through the cluster");
-    else if (!view_member_reads(member, REPORT_VERSION))
-        api_error(api, call->exchange, 501,
-                  "releases before 1.4.0 cannot be queried through the cluster");
     else
         request_begin(api, call, member->tag);
 }

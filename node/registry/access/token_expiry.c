@@ -20,8 +20,7 @@
 #define REQUEST_USE_S    600
 #define CONNECTION_USE_S 3
 /* Further tokens get their warning once the first ones have been replaced. */
-#define WARNINGS_MAX          64
-#define ANNOUNCEMENTS_VERSION 9
+#define WARNINGS_MAX 64
 /* Signatures of expired tokens that are verified per second; anybody can make such tokens up. */
 #define VERIFICATIONS_PER_S 20
 /* A token's last use is saved and sent at once if it has advanced by this much. */
@@ -285,8 +284,7 @@ static void members_notify(const struct view *view, struct bridge_end *bridge, s
     for (size_t i = 0; i < view->member_count; i++) {
         const struct view_member *member = view->members[i];
 
-        if (!member->is_self && member->state == MEMBER_ALIVE &&
-            view_member_reads(member, ANNOUNCEMENTS_VERSION))
+        if (!member->is_self && member->state == MEMBER_ALIVE)
             (void)control_message_send(bridge, member->tag, 0, note);
     }
 }

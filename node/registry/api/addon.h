@@ -38,7 +38,7 @@ struct addon {
     const char *name; /* entries with the same name are turned off together */
     /* Its bit in the field `disabled` that each node announces (docs/internals/protocol.md). */
     uint16_t flag;
-    bool refuses_when_off; /* it is always started, because older nodes send it work anyway */
+    bool refuses_when_off; /* it is always started, because work may arrive anyway */
     /* Earlier entries whose state this one uses. They are started for it even if they are off. */
     const struct addon *needs[2];
     const struct route *routes;

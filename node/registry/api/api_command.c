@@ -228,7 +228,6 @@ static const struct refusal refusals[RESULTS] = {
     [RESULT_LEAVING] = {503, 1, "this node is leaving the cluster; try another node"},
     [RESULT_LATER_VERSION] =
         {503, 1, "this node's release is too old for this peer's record; try another node"},
-    [RESULT_OLD_HOME] = {503, 60, "the recipient's node is too old to accept messages; upgrade it"},
     [RESULT_AWAY] =
         {503, 1,
          "the message was not delivered, because the peer is registered but not connected, "
@@ -248,9 +247,6 @@ static const struct refusal refusals[RESULTS] = {
     [RESULT_ABANDONED] = {503, 1,
                           "this node was frozen, and the client had closed the connection when "
                           "it read the request; try again"},
-    [RESULT_OLD_MEMBER] = {413, 0,
-                           "metadata: must be at most 512 bytes of JSON while a node runs release "
-                           "1.5 or older; upgrade or forget that node (see `aurora members`)"},
     [RESULT_QUOTA_LARGE] =
         {429, 60,
          "quota: the peers with more than 512 bytes of metadata have reached the cluster's limit "

@@ -140,7 +140,7 @@ void loss_sync_on_event(struct loss_sync *sync, struct departures *departures, s
             if (tag == 0 || event->mono_ms < sync->returned[i].due_ms)
                 continue;
             sync->returned[i].tag = 0;
-            if (view_member_reads(view_member_find(view, tag), REPORTS_VERSION))
+            if (view_member_find(view, tag) != NULL)
                 departures_send(departures, bridge, tag, view_wall_ms(view, now_ms));
         }
     }

@@ -161,10 +161,10 @@ static bool require_complete(struct api *api, const struct api_call *call)
         (is_isolated && query_allows_isolated(&api->query, call->request->query)))
         return true;
     api_error(api, call->exchange, 503,
-              outdated != NULL ? mixture_describe_outdated(outdated, true, text) :
-              is_isolated ? "this node is cut off from the cluster; use another node, or add "
-                            "allow_isolated=true to accept a list that may be incomplete"
-                          : "this node has not finished syncing with the cluster; try again");
+              outdated != NULL ? mixture_describe_outdated(outdated, true, text)
+              : is_isolated    ? "this node is cut off from the cluster; use another node, or add "
+                                 "allow_isolated=true to accept a list that may be incomplete"
+                               : "this node has not finished syncing with the cluster; try again");
     return false;
 }
 

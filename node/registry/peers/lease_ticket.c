@@ -57,8 +57,7 @@ static void lease_ticket_put_nodes(const struct view *view, struct span peer_id,
         bool is_due =
             i < view->member_count ? member->state < MEMBER_DEAD : member->state == MEMBER_DEAD;
 
-        if (member->is_self || !is_due || member->addr.family == ADDR_NONE ||
-            !view_member_reads(member, TICKETS_VERSION))
+        if (member->is_self || !is_due || member->addr.family == ADDR_NONE)
             continue;
         struct addr addrs[2];
         size_t addr_count = lease_ticket_addresses(member, addrs);

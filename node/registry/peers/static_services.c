@@ -111,8 +111,8 @@ static void service_count_attempt(struct static_service *entry, bool is_listed)
     entry->attempts = is_listed ? 0 : entry->attempts + 1;
     if (entry->attempts == 3 && strlen(entry->service.metadata) > PEER_METADATA_SMALL_BYTES)
         log_say(LOG_LEVEL_WARNING, "service.too_large",
-                "cannot register more than 512 bytes of metadata while a node runs release 1.5 or "
-                "older, or the cluster's quota is used up; upgrade that node, or shorten it",
+                "cannot register more than 512 bytes of metadata, because the cluster's quota is "
+                "used up; shorten it",
                 log_text("peer", entry->service.id));
 }
 

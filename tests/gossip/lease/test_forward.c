@@ -464,6 +464,7 @@ static struct blob *command_of(struct cluster *cluster, size_t signer, uint64_t 
         .request = number,
         .kind = kind,
         .peer_id = span_of_text("a"),
+        .target_epoch = cluster_epoch(cluster, 1),
     };
     return statement_of_command(&command, &core->config.identity, &core->scope);
 }
@@ -530,7 +531,7 @@ Test(forward, replayed_command_is_carried_out_once)
 }
 
 /* Makes a command that the test replays after node 1 has restarted. `epoch` is the epoch of node 1
- * to which the command is addressed, or 0, as in older releases. */
+ * to which the command is addressed. */
 static struct blob *recorded(struct cluster *cluster, uint64_t epoch)
 {
     struct gossip *core = cluster_core(cluster, 0);
@@ -552,22 +553,6 @@ Test(forward, command_for_the_homes_last_life_ends_nothing)
     struct blob *command = recorded(cluster, cluster_epoch(cluster, 1));
     deliver(cluster, command);
     cr_assert(cluster_sees_peer(cluster, 1, "a"));
-    blob_release(command);
-}
-
-/* A command from an older release contains no epoch, so it may be a replay. It runs only after its
- * sender has answered a fresh PING. */
-Test(forward, command_without_a_life_waits_for_an_answer_of_its_sender)
-{
-    struct cluster *cluster = scene_with_peer(3);
-    struct blob *command = recorded(cluster, 0);
-    struct gossip *home = cluster_core(cluster, 1);
-    link_of(home, members_find(home, cluster_tag(cluster, 0)))->is_verified = false;
-    deliver(cluster, command);
-    cr_assert(cluster_sees_peer(cluster, 1, "a"), "it may be old");
-    cluster_run_for(cluster, 5);
-    deliver(cluster, command);
-    cr_assert_not(cluster_sees_peer(cluster, 1, "a"), "it is of now, and is asked again");
     blob_release(command);
 }
 

@@ -130,20 +130,3 @@ Test(run, a_malformed_letter_is_no_letter)
     bytes[10] = 0;
     cr_assert(run_read(span_of(bytes, 34), &step) == NULL, "without a number");
 }
-
-/* A LETTER_ACK is expected only for the first letter to a peer. For later letters, the home node
- * reports delivery over its stream, so the sender must drop a LETTER_ACK for them. */
-Test(run, a_home_says_what_became_of_them_over_its_stream_alone)
-{
-    struct cast *stage = stage_with_peer();
-    struct run_step second;
-    send_letter(stage, 1, "one");
-    send_letter(stage, 2, "two");
-    ack_parts(stage, 0);
-    letter_release(letter_at(stage, 1, &second));
-    struct wire_message ack = {.type = WIRE_LETTER_ACK,
-                               .letter_ack = {second.number, LETTER_TAKEN, {1, 0}}};
-    cast_say(stage, 0, &ack);
-    cr_assert_eq(stage->core->stats.drops[DROP_UNSOLICITED], 1);
-    cr_assert_eq(replies(stage, RESULT_OK), 0U);
-}

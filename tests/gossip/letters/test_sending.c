@@ -2,12 +2,15 @@
 /* test_sending.c - a letter (a message between peers) goes to one home node at a time and gets
  * exactly one receipt
  *
- * Actor 0 is the home node of p1, p2 and p3. These actors do not support streams; those in
- * test_run.c do. */
+ * Actor 0 is the home node of p1, p2 and p3. test_run.c has the tests of several letters in flight.
+ */
 #include "gossip/letters/sending.h"
 
 #include <criterion/criterion.h>
 
+#include "base/big_endian.h"
+#include "gossip/core/letter.h"
+#include "gossip/letters/run.h"
 #include "gossip/records/logs.h"
 #include "tests/gossip/stage.h"
 
@@ -19,8 +22,6 @@ static struct cast *stage_with_peers(void)
 {
     struct cast *stage = stage_new(true);
     stage_fill(stage, 0, 0, 3);
-    for (size_t i = 0; i < STAGE_ACTORS; i++)
-        cast_member(stage, i)->life->protocol_version = STREAMS_VERSION - 1;
     cast_drain(stage);
     cast_forget(stage);
     return stage;
@@ -59,14 +60,36 @@ static bool is_open(const struct cast *stage, uint64_t request)
     return receipts(stage, request, &result) == 0;
 }
 
-static enum gossip_drop ack(struct cast *stage, size_t actor, uint64_t number, uint64_t fate,
-                            uint64_t parts)
+/* Returns the first letter to this peer that the actor has received. Its number is 0 if there is
+ * none. */
+static struct run_step letter_to_peer(const struct cast *stage, size_t actor, const char *to)
 {
-    struct wire_message message = {.type = WIRE_LETTER_ACK,
-                                   .letter_ack = {number, fate, {parts, 0}}};
-    enum gossip_drop drop = cast_say(stage, actor, &message);
+    struct wire_message message;
+    struct run_step step;
+    for (size_t i = 0; cast_heard(stage, actor, WIRE_STREAM, i, &message); i++) {
+        struct letter *letter = run_read(message.stream.bytes, &step);
+        bool is_found = letter != NULL && span_equal(letter_to(letter), span_of_text(to));
+        letter_release(letter);
+        if (is_found)
+            return step;
+    }
+    return (struct run_step){0};
+}
+
+static void say_fate(struct cast *stage, size_t actor, uint64_t number, unsigned fate)
+{
+    static uint64_t parts[STAGE_ACTORS];
+    uint8_t bytes[10] = {BODY_LETTER_FATE, (uint8_t)fate};
+    big_endian_put(bytes + 2, number, 8);
+    struct wire_message message = {.type = WIRE_STREAM,
+                                   .stream = {.epoch = stage->core->epoch,
+                                              .lane = 1,
+                                              .session = 1,
+                                              .number = ++parts[actor],
+                                              .size = sizeof bytes,
+                                              .bytes = span_of(bytes, sizeof bytes)}};
+    cast_say(stage, actor, &message);
     cast_drain(stage);
-    return drop;
 }
 
 /* Registers p1 with actor 1, whose record is newer than that of actor 0. */
@@ -81,56 +104,35 @@ Test(sending, a_letter_goes_to_its_receivers_home_and_nowhere_else)
     struct cast *stage = stage_with_peers();
     memcpy(text, "offer", 5);
     send(stage, 7, "p1", 5);
-    struct wire_message message = cast_message(stage, 0, WIRE_LETTER, 0);
-    cr_assert(span_equal(message.letter.from, span_of_text("me")));
-    cr_assert(span_equal(message.letter.to, span_of_text("p1")));
-    cr_assert(span_equal(message.letter.part, span_of_text("offer")));
-    cr_assert_eq(message.letter.size, 5U);
-    cr_assert_eq(message.letter.epoch, (uint64_t)STAGE_EPOCH);
-    cr_assert_eq(message.letter.left_ms, (uint64_t)LETTER_WAIT_MS);
-    cr_assert_eq(cast_count(stage, WIRE_LETTER), 1U);
+    struct run_step step;
+    struct stream_part part = cast_message(stage, 0, WIRE_STREAM, 0).stream;
+    struct letter *letter = run_read(part.bytes, &step);
+    cr_assert(span_equal(letter_from(letter), span_of_text("me")));
+    cr_assert(span_equal(letter_to(letter), span_of_text("p1")));
+    cr_assert(span_equal(letter_text(letter), span_of_text("offer")));
+    letter_release(letter);
+    cr_assert_eq(part.epoch, (uint64_t)STAGE_EPOCH);
+    cr_assert_eq(step.left_ms, (uint64_t)LETTER_WAIT_MS);
+    cr_assert_eq(cast_count(stage, WIRE_STREAM), 1U);
     cr_assert(is_open(stage, 7));
-    ack(stage, 0, message.letter.number, LETTER_TAKEN, 1);
+    say_fate(stage, 0, step.number, LETTER_TAKEN);
     cr_assert(has_ended(stage, 7, RESULT_OK));
-}
-
-Test(sending, what_is_lost_is_sent_again_and_nothing_else)
-{
-    struct cast *stage = stage_with_peers();
-    send(stage, 7, "p1", 3 * LETTER_PART_BYTES);
-    uint64_t number = cast_message(stage, 0, WIRE_LETTER, 0).letter.number;
-    cr_assert_eq(cast_heard_count(stage, 0, WIRE_LETTER), 3U);
-    ack(stage, 0, number, LETTER_PENDING, 5);
-    cast_forget(stage);
-    cast_run(stage, HOP_TIMEOUT_MAX_MS / 4 + 1);
-    cr_assert_geq(cast_heard_count(stage, 0, WIRE_LETTER), 1U);
-    for (size_t i = 0; i < cast_heard_count(stage, 0, WIRE_LETTER); i++)
-        cr_assert_eq(cast_message(stage, 0, WIRE_LETTER, i).letter.index, 1U);
-}
-
-Test(sending, a_large_letter_waits_for_acknowledgements)
-{
-    struct cast *stage = stage_with_peers();
-    send(stage, 7, "p1", LETTER_PARTED_MAX_BYTES);
-    cr_assert_eq(cast_heard_count(stage, 0, WIRE_LETTER), (size_t)LETTER_PARTS_OPEN_MAX);
-    ack(stage, 0, cast_message(stage, 0, WIRE_LETTER, 0).letter.number, LETTER_PENDING, 3);
-    cr_assert_eq(cast_heard_count(stage, 0, WIRE_LETTER), (size_t)LETTER_PARTS_OPEN_MAX + 2);
 }
 
 Test(sending, a_refused_letter_follows_its_receiver)
 {
     struct cast *stage = stage_with_peers();
     send(stage, 7, "p1", 5);
-    uint64_t number = cast_message(stage, 0, WIRE_LETTER, 0).letter.number;
-    ack(stage, 0, number, LETTER_REFUSED, 0);
-    cast_forget(stage);
+    uint64_t number = letter_to_peer(stage, 0, "p1").number;
+    say_fate(stage, 0, number, LETTER_REFUSED);
     cast_run(stage, 1000);
-    cr_assert_eq(cast_count(stage, WIRE_LETTER), 0U, "that home has refused it");
+    struct wire_message message;
+    for (size_t i = 0; cast_heard(stage, 0, WIRE_STREAM, i, &message); i++)
+        cr_assert_eq(message.stream.number, 1U, "that home has refused it");
     moves(stage);
     cast_run(stage, LETTER_LOOK_MS);
-    struct wire_message message = cast_message(stage, 1, WIRE_LETTER, 0);
-    cr_assert_gt(message.letter.number, number);
-    ack(stage, 1, message.letter.number, LETTER_TAKEN, 1);
+    cr_assert_gt(letter_to_peer(stage, 1, "p1").number, number);
+    say_fate(stage, 1, letter_to_peer(stage, 1, "p1").number, LETTER_TAKEN);
     cr_assert(has_ended(stage, 7, RESULT_OK));
 }
 
@@ -143,24 +145,9 @@ Test(sending, a_letter_does_not_follow_without_a_word_of_the_home_that_has_it)
     moves(stage);
     cast_run(stage, LETTER_SILENCE_MS - 50);
     cr_assert(is_open(stage, 7));
-    cast_run(stage, 50 + LETTER_ASK_MS);
+    cast_run(stage, 50 + LETTER_LOOK_MS);
     cr_assert(has_ended(stage, 7, RESULT_LOST));
-    cr_assert_eq(cast_heard_count(stage, 1, WIRE_LETTER), 0U);
-}
-
-Test(sending, the_next_letter_of_a_pair_waits_for_the_fate_of_the_one_before)
-{
-    struct cast *stage = stage_with_peers();
-    send(stage, 7, "p1", 1);
-    send(stage, 8, "p1", 2);
-    send(stage, 9, "p2", 3);
-    cr_assert_eq(cast_heard_count(stage, 0, WIRE_LETTER), 2U, "p2 has letters of its own");
-    struct wire_message first = cast_message(stage, 0, WIRE_LETTER, 0);
-    cr_assert_eq(first.letter.size, 1U);
-    cast_forget(stage);
-    ack(stage, 0, first.letter.number, LETTER_TAKEN, 1);
-    cast_run(stage, 1);
-    cr_assert_eq(cast_message(stage, 0, WIRE_LETTER, 0).letter.size, 2U);
+    cr_assert_eq(cast_heard_count(stage, 1, WIRE_STREAM), 0U);
 }
 
 Test(sending, a_peer_is_unknown_when_no_news_of_it_has_come)
@@ -172,7 +159,7 @@ Test(sending, a_peer_is_unknown_when_no_news_of_it_has_come)
     cr_assert(is_open(stage, 7) && is_open(stage, 8));
     stage_fill(stage, 0, 3, 4);
     cast_run(stage, LETTER_LOOK_MS);
-    cr_assert(span_equal(cast_message(stage, 0, WIRE_LETTER, 0).letter.to, span_of_text("p4")));
+    cr_assert_neq(letter_to_peer(stage, 0, "p4").number, 0U);
     cast_run(stage, 1 + LETTER_LOOK_MS);
     cr_assert(has_ended(stage, 7, RESULT_UNKNOWN_PEER));
 }
@@ -197,7 +184,7 @@ Test(sending, a_patient_letter_waits_for_a_peer_that_nobody_knows_yet)
     cr_assert(is_open(stage, 7) && is_open(stage, 8));
     stage_fill(stage, 0, 3, 4);
     cast_run(stage, LETTER_LOOK_MS);
-    cr_assert(span_equal(cast_message(stage, 0, WIRE_LETTER, 0).letter.to, span_of_text("p4")));
+    cr_assert_neq(letter_to_peer(stage, 0, "p4").number, 0U);
     cast_run(stage, 1 + LETTER_LOOK_MS);
     cr_assert(has_ended(stage, 8, RESULT_UNKNOWN_PEER));
 }
@@ -222,9 +209,9 @@ Test(sending, a_receiver_that_its_home_waited_for_in_vain_has_not_got_the_letter
 {
     struct cast *stage = stage_with_peers();
     send(stage, 7, "p1", 5);
-    uint64_t number = cast_message(stage, 0, WIRE_LETTER, 0).letter.number;
+    uint64_t number = letter_to_peer(stage, 0, "p1").number;
     cast_run(stage, LETTER_WAIT_MS);
-    ack(stage, 0, number, LETTER_REFUSED, 1);
+    say_fate(stage, 0, number, LETTER_REFUSED);
     cast_run(stage, LETTER_LOOK_MS);
     cr_assert(has_ended(stage, 7, RESULT_AWAY));
 }
@@ -235,7 +222,7 @@ Test(sending, a_home_that_is_silent_is_given_up)
     send(stage, 7, "p1", 5);
     cast_run(stage, LETTER_WAIT_MS);
     cr_assert(is_open(stage, 7));
-    cast_run(stage, LETTER_GRACE_MS + LETTER_ASK_MS);
+    cast_run(stage, LETTER_GRACE_MS + LETTER_LOOK_MS);
     cr_assert(has_ended(stage, 7, RESULT_LOST));
 }
 
@@ -243,22 +230,8 @@ Test(sending, a_letter_for_an_earlier_life_of_the_home_is_given_up)
 {
     struct cast *stage = stage_with_peers();
     send(stage, 7, "p1", 5);
-    ack(stage, 0, cast_message(stage, 0, WIRE_LETTER, 0).letter.number, LETTER_LOST, 0);
+    say_fate(stage, 0, letter_to_peer(stage, 0, "p1").number, LETTER_LOST);
     cr_assert(has_ended(stage, 7, RESULT_LOST));
-}
-
-Test(sending, a_home_that_reads_no_letters_is_not_sent_any)
-{
-    struct cast *stage = stage_with_peers();
-    struct actor *actor = &stage->actors[0];
-    struct alive alive = sample_alive(&actor->pair);
-    alive.incarnation = actor->incarnation + 1;
-    alive.protocol_version = LETTERS_VERSION - 1;
-    cr_assert_eq(cast_give(stage, statement_of_alive(&alive, &actor->pair, &stage->scope)),
-                 NEWS_NEW);
-    send(stage, 7, "p1", 5);
-    cr_assert(has_ended(stage, 7, RESULT_OLD_HOME), "at once");
-    cr_assert_eq(cast_count(stage, WIRE_LETTER), 0U);
 }
 
 Test(sending, what_no_letter_may_be_is_refused)
@@ -287,8 +260,8 @@ Test(sending, each_letter_is_counted_when_it_comes_and_when_it_ends)
     struct gossip_status status;
     gossip_status_now(stage->core, &status);
     cr_assert_eq(status.letters, 3U);
-    ack(stage, 0, cast_message(stage, 0, WIRE_LETTER, 0).letter.number, LETTER_TAKEN, 1);
-    ack(stage, 0, cast_message(stage, 0, WIRE_LETTER, 1).letter.number, LETTER_LOST, 1);
+    say_fate(stage, 0, letter_to_peer(stage, 0, "p1").number, LETTER_TAKEN);
+    say_fate(stage, 0, letter_to_peer(stage, 0, "p2").number, LETTER_LOST);
     cr_assert_eq(stats->letters_sent, 3U);
     cr_assert_eq(stats->letters_bytes, 18U);
     cr_assert_eq(stats->letters_delivered, 1U);
@@ -303,11 +276,10 @@ Test(sending, only_its_home_says_what_became_of_a_letter)
 {
     struct cast *stage = stage_with_peers();
     send(stage, 7, "p1", 5);
-    uint64_t number = cast_message(stage, 0, WIRE_LETTER, 0).letter.number;
-    ack(stage, 1, number, LETTER_TAKEN, 1);
-    ack(stage, 0, number + 1, LETTER_TAKEN, 1);
-    cr_assert_eq(stage->core->stats.drops[DROP_UNSOLICITED], 2U);
-    ack(stage, 0, number, LETTER_FATES, 1);
+    uint64_t number = letter_to_peer(stage, 0, "p1").number;
+    say_fate(stage, 1, number, LETTER_TAKEN);
+    say_fate(stage, 0, number + 1, LETTER_TAKEN);
+    say_fate(stage, 0, number, LETTER_FATES);
     cr_assert_eq(stage->core->stats.drops[DROP_MALFORMED], 1U);
     cr_assert(is_open(stage, 7));
 }

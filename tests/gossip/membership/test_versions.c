@@ -44,7 +44,7 @@ Test(versions, a_new_form_is_announced_before_it_is_written)
 {
     struct cast *cast = later_core(2);
     uint64_t incarnation = own(cast)->incarnation;
-    cr_assert_eq(own(cast)->oldest, 1U);
+    cr_assert_eq(own(cast)->oldest, (uint64_t)PROTOCOL_VERSION_MIN);
     cr_assert(versions_may_write(cast->core, LATER));
     cr_assert_eq(own(cast)->oldest, (uint64_t)LATER);
     cr_assert_eq(own(cast)->incarnation, incarnation + 1);
@@ -87,7 +87,7 @@ Test(versions, a_new_epoch_begins_with_old_forms_when_an_older_member_joins)
     speaks(cast, 0, PROTOCOL_VERSION, 1);
     versions_check(cast->core);
     cr_assert_eq(cast->core->epoch, epoch + 1);
-    cr_assert_eq(own(cast)->oldest, 1U);
+    cr_assert_eq(own(cast)->oldest, (uint64_t)PROTOCOL_VERSION_MIN);
     versions_check(cast->core);
     cr_assert_eq(cast->core->epoch, epoch + 1);
 }

@@ -144,23 +144,6 @@ Test(repair, gives_way_to_a_gap_but_not_for_ever)
     cr_assert_eq(cast_count(stage, WIRE_PULL), 0U);
 }
 
-/* Release 0.1.0 first compares 256 hashes, and pulls the whole log if more than 24 differ. So the
- * core answers with hashes that never match, to make it pull everything. */
-Test(repair, release_0_1_0_is_told_that_everything_differs)
-{
-    struct wire_message ask = {
-        .type = WIRE_ROOT_PULL,
-        .buckets = {.request = 4, .home = stage->actors[1].tag, .epoch = STAGE_EPOCH, .number = 2}};
-    stage_fill(stage, 1, 0, 8);
-    cast_say(stage, 2, &ask);
-    struct wire_message page = cast_message(stage, 2, WIRE_ROOT_PAGE, 0);
-    cr_assert(page.buckets.request == 4 && page.buckets.version == 8 && page.buckets.number == 2);
-    cr_assert_eq(page.buckets.list.count, ROOT_PAGE_BUCKETS);
-    uint64_t hash;
-    while (wire_list_uint(&page.buckets.list, &hash))
-        cr_assert_eq(hash, 1);
-}
-
 /* Makes actor 1's log diverge while the repair of actor 0's log has the only slot. */
 static struct log *queued_repair(void)
 {

@@ -228,27 +228,6 @@ Test(wire, elements_of_comparing_and_pulling_land_in_their_fields)
     BIN(m.manifest.signature, 103);
 }
 
-Test(wire, elements_of_repairing_land_in_their_fields)
-{
-    struct wire_message m = message_of(WIRE_ROOT_PULL, "uuuu");
-    EQ(m.buckets.request, 101U);
-    EQ(m.buckets.home, 102U);
-    EQ(m.buckets.epoch, 103U);
-    EQ(m.buckets.number, 104U);
-    m = message_of(WIRE_ROOT_PAGE, "uuuuuU");
-    EQ(m.buckets.version, 104U);
-    EQ(m.buckets.number, 105U);
-    expect_uints(m.buckets.list, 106);
-}
-
-Test(wire, elements_of_a_proof_land_in_their_fields)
-{
-    struct wire_message m = message_of(WIRE_PROOF, "uus");
-    EQ(m.proof.requester, 101U);
-    EQ(m.proof.random, 102U);
-    BIN(m.proof.signature, 103);
-}
-
 Test(wire, elements_of_a_confirmation_land_in_their_fields)
 {
     struct wire_message m = message_of(WIRE_CONFIRM, "uuuuu");

@@ -203,6 +203,9 @@ static void this_node(void)
     says(&event, "");
     status.version_needed = PROTOCOL_VERSION + 1;
     says(&event, ""); /* must be logged only once */
+    status.outdated.tag = 3;
+    says(&event, "warning cluster.incompatible");
+    says(&event, "");
     for (size_t i = 0; i < sizeof plain / sizeof plain[0]; i++) {
         event = (struct gossip_event){.kind = plain[i].kind};
         says(&event, plain[i].expected);

@@ -299,15 +299,6 @@ Test(connect, loss_reports_an_expiry)
     cr_assert(says(hears_now(conn), "\"reason\":\"expired\""));
 }
 
-/* Such a member also reports a deregistration when only one of a peer's clients closes. */
-Test(connect, loss_has_no_reason_beside_a_node_older_than_1_2)
-{
-    stage_member(stage, STAGE_OTHER, "old", "");
-    registered(OPEN);
-    stage_peer_gone(stage, "p", PEER_DOWN_DEREGISTERED);
-    cr_assert(says(hears_now(conn), "\"peer_id\":\"p\"}"));
-}
-
 /* When a peer disappears, its connection must renew the lease immediately. The peer's home node may
  * have died, or the peer may be moving to another node. */
 Test(connect, a_peer_that_is_hidden_is_renewed_at_once)

@@ -283,23 +283,3 @@ Test(connect_moving, a_ticket_must_be_one)
                     "\"ticket\":\"1.00.\"}");
     cr_assert(says(hears_now(requester), "\"error\":\"ticket: "));
 }
-
-/* --- Earlier releases --- */
-
-/* Nodes of release 1.2.0 cannot follow a worker that moves, and take a progress report for the end
- * of the job. So the worker stays until the job is done, and its reports are not forwarded. */
-Test(connect_moving, jobs_of_nodes_of_an_earlier_release_are_done_in_their_way)
-{
-    stage_member(stage, STAGE_OTHER, "n2", "1.2.0");
-    struct http_conn *bob = worker_at(stage, "bob", WORK), *requester = ask(ASK);
-
-    (void)hears_now(bob);
-    cr_assert(connect_hand_over(bob->stream));
-    cr_assert_str_eq(hears_now(bob), "");
-    frame_say_text(bob, "{\"type\":\"result\",\"job\":1,\"more\":true,\"progress\":\"reads\"}");
-    (void)hears_now(bob);
-    cr_assert_str_eq(hears_now(requester), "");
-    frame_say_text(bob, "{\"type\":\"result\",\"job\":1,\"data\":7}");
-    cr_assert(says(hears_now(bob), "close 1012"));
-    cr_assert(says(hears_now(requester), "\"data\":7"));
-}

@@ -56,6 +56,18 @@ Test(readiness, a_node_that_starts_is_ready_as_soon_as_it_has_what_the_others_ha
     cr_assert_eq(look(), READY);
 }
 
+Test(readiness, outdated_node_makes_only_a_lone_node_unready)
+{
+    become_ready();
+    status.outdated.tag = 1;
+    status.converged = false;
+    cr_assert_eq(look_for(60000), READY);
+    status.members_alive = 1;
+    cr_assert_eq(look(), UNREADY_INCOMPATIBLE);
+    status.outdated.tag = 0;
+    cr_assert_eq(look(), READY);
+}
+
 Test(readiness, where_all_start_at_once_nobody_waits_for_ever)
 {
     status.synced = true;

@@ -113,6 +113,14 @@ Test(node_problems, compatible_releases_may_differ_for_three_days)
     assert_listed_after(0, "n1 incompatible;");
 }
 
+Test(node_problems, outdated_node_is_the_only_problem_that_it_causes)
+{
+    core.outdated = (struct gossip_outdated){.tag = 3, .name = "old"};
+    core.converged = false;
+    assert_listed_after(0, "n1 incompatible;");
+    assert_listed_after(300, "n1 incompatible;");
+}
+
 Test(node_problems, name_is_a_duplicate_while_both_nodes_are_alive)
 {
     stage_member(stage, STAGE_OTHER, "n1", "1.8.0");

@@ -30,10 +30,10 @@ Test(ready, it_is_503_with_the_reason_when_they_may_not)
     static const char *const reasons[] = {
         [UNREADY_STARTING] = "starting", [UNREADY_CUT_OFF] = "cut-off",
         [UNREADY_UNHEARD] = "unheard",   [UNREADY_BEHIND] = "behind",
-        [UNREADY_LEAVING] = "leaving",
+        [UNREADY_LEAVING] = "leaving",   [UNREADY_INCOMPATIBLE] = "incompatible",
     };
 
-    for (int why = UNREADY_STARTING; why <= UNREADY_LEAVING; why++) {
+    for (int why = UNREADY_STARTING; why <= UNREADY_INCOMPATIBLE; why++) {
         sign.why = (enum unready)why;
         json_t *answer = json_in(answer_to("GET", "/ready", NULL));
         cr_assert_str_eq(json_string_value(json_object_get(answer, "reason")), reasons[why]);

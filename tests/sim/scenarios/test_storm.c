@@ -97,7 +97,7 @@ Test(storm, each_fault_alone_happens_and_heals)
 }
 
 /* Returns how many of the first seeds break an invariant in the scenario `writes`. */
-static size_t count_failed_writes(uint64_t seeds, uint32_t protocol)
+static size_t count_failed_writes(uint64_t seeds)
 {
     size_t failed = 0;
 
@@ -105,7 +105,6 @@ static size_t count_failed_writes(uint64_t seeds, uint32_t protocol)
         struct lived lived = {.run = {.scenario = scenario_find("writes"), .nodes = 3 + seed % 3}};
 
         scenario_settings(lived.run.scenario, &lived.run.settings);
-        lived.run.settings.value[SET_PROTOCOL] = protocol;
         lived.out.value = lived.value;
         live(&lived, seed);
         failed += broken(&lived) > 0 || lived.out.is_late;
@@ -115,13 +114,7 @@ static size_t count_failed_writes(uint64_t seeds, uint32_t protocol)
 
 Test(storm, no_write_is_lost_with_several_writers)
 {
-    cr_assert_eq(count_failed_writes(24, PROTOCOL_VERSION), 0);
-}
-
-Test(storm, writes_are_lost_while_a_report_replaces_the_whole_record)
-{
-    cr_redirect_stderr();
-    cr_assert_gt(count_failed_writes(6, REPORTS_VERSION - 1), 0);
+    cr_assert_eq(count_failed_writes(24), 0);
 }
 
 /* The same seed must give the same simulation, even with all faults switched on. */

@@ -160,8 +160,8 @@ static const struct job_reply_functions reply_functions = {
     .left = connect_ask_left,
     .has_read = has_read,
 };
-/* Reply functions for clients that have asked for progress reports. Others, such as those of
- * release 1.2.0, would mistake a report for a part of the answer. */
+/* Reply functions for clients that have asked for progress reports. Others would mistake a report
+ * for a part of the answer. */
 static const struct job_reply_functions progress_functions = {
     .wants_json = true,
     .answer = say_job_answer,

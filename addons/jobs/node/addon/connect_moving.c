@@ -68,7 +68,7 @@ void connect_let_jobs_move(struct connect *connect)
     static const char text[] = "{\"type\":\"move\"}";
 
     if (jobs_of(connect)->is_asked_to_move || !jobs_of(connect)->takes_jobs_along ||
-        !connected_worker_may_move(connect->conn.api, &jobs_of(connect)->worker))
+        jobs_of(connect)->worker.number == 0)
         return;
     jobs_of(connect)->is_asked_to_move = true;
     client_conn_send(&connect->conn, span_of(text, sizeof text - 1));

@@ -246,10 +246,9 @@ static void connect_ask_work(struct connect *connect, struct http_exchange *exch
     connect_work_again(connect);
     api_json_begin(api, &json);
     writer_put_number(&json, "jobs", slots);
-    /* Tell the worker that it may send progress reports. Older nodes would treat them as empty
-     * parts of the answer. */
+    /* Tell the worker that it may send progress reports. */
     writer_put_bool(&json, "progress", true);
-    /* Tell the worker that it may attach bytes to its messages. Older nodes would reject these. */
+    /* Tell the worker that it may attach bytes to its messages. */
     writer_put_bool(&json, "bytes", true);
     /* Do not forward HTTP requests to a worker that can move to another node, because the requests
      * could not move with it. */
@@ -262,8 +261,7 @@ static void connect_ask_work(struct connect *connect, struct http_exchange *exch
 }
 
 /* Returns how many bytes this part adds to the answer's unread bytes (flow control). The node and
- * the worker must agree on this number, so it is the length of the JSON object that release 1.2.0
- * sent for such a part. */
+ * the worker must agree on this number, so it is the length of a JSON object with these members. */
 static size_t counted_bytes(struct connect *connect, const struct json_object *message)
 {
     static const char *const members[] = {"data",  "content_type", "encoding",

@@ -74,12 +74,11 @@ void model_search_add(struct model_search *search, const struct api *api,
     search->has_latest[poll->count] = model_search_has_latest(server->record, poll->question.model);
     poll->workers = mem_resize(poll->workers, (poll->count + 1) * sizeof *poll->workers);
     struct polled_worker *worker = &poll->workers[poll->count++];
-    *worker = (struct polled_worker){
-        .node = server->node,
-        .is_awaited = member != NULL && member->state <= MEMBER_SUSPECT &&
-                      !addon_is_off_at(member, JOBS_FLAG) &&
-                      (member->is_self || view_member_reads(member, WORKER_POLL_VERSION)),
-        .id_len = (uint8_t)id.len};
+    *worker =
+        (struct polled_worker){.node = server->node,
+                               .is_awaited = member != NULL && member->state <= MEMBER_SUSPECT &&
+                                             !addon_is_off_at(member, JOBS_FLAG),
+                               .id_len = (uint8_t)id.len};
     memcpy(worker->id, id.data, id.len);
 }
 

@@ -133,7 +133,7 @@ static size_t copies_put(struct api *api, struct buffer *out, struct message *fi
         bytes += letter_size(one->letter) + MESSAGE_MORE_BYTES;
         if (count++ > 0 && bytes > MESSAGE_BATCH_BYTES)
             continue;
-        const struct message_head head = transfer_head_of(api, one, node);
+        const struct message_head head = transfer_head_of(api, one);
         message_batch_add(out, &head, letter_text(one->letter));
         message_apply(&messages_of(api)->store, one, ON_SHARED);
     }

@@ -14,8 +14,7 @@
 #define MESSAGES_PER_CLIENT_MAX_BYTES (20u << 20)
 #define MESSAGES_PER_PEER_MAX         2000
 #define MESSAGES_PER_PEER_MAX_BYTES   (24u << 20)
-/* A message that has failed this often is logged, and no longer retried without a delay. Nodes of
- * protocol version 8 discard it instead. */
+/* A message that has failed this often is logged, and no longer retried without a delay. */
 #define MESSAGE_FAILING_ATTEMPTS 10
 /* The default delay doubles up to the cap, which bounds the wait after an outage has ended. */
 #define MESSAGE_DELAY_FIRST_MS 1000
@@ -60,7 +59,6 @@
 #define INQUIRY_MS 400
 /* In a cluster with more members than this, an inquiry goes only to three of them. */
 #define INQUIRY_MEMBERS_MAX 64
-#define INQUIRY_OLD_IDS_MAX 256 /* ids to ask a 1.3.0 node about; each needs a note of its own */
 /* Pause between inquiries about unacknowledged messages. It doubles up to the maximum.
  */
 #define INQUIRY_PAUSE_MS     1000

@@ -322,8 +322,7 @@ static bool can_fetch(const struct api *api, const struct view_peer *peer)
 {
     uint64_t home = view_home_of(&api->view, peer)->tag;
 
-    return home != api->options.tag &&
-           view_member_reads(view_member_find(&api->view, home), MESSAGE_FETCH_VERSION);
+    return home != api->options.tag && view_member_find(&api->view, home) != NULL;
 }
 
 static bool is_node_managed(const struct view_peer *peer)

@@ -2,8 +2,8 @@
 /* message_head.h - encodes and decodes the letters that carry messages to another node
  *
  * docs/internals/protocol-messages.md has the layouts. A *batch* contains any number of messages to
- * one receiver. Nodes of protocol version 5 get one message per letter, with a header. The id lets
- * the receiver's node drop duplicates. Messages to even older nodes have no header, only data. A
+ * one receiver. A *probe* is one message with a header, whose id lets the receiver's node drop
+ * duplicates. A node of 1.11.0 sends only the data to a home that is missing from its view. A
  * direct message has no id, and its header names the client, for quotas and revocation. A message
  * from a web page of another site never has an id. Its header is a single byte, so that the
  * receiver's node can keep it from agents. */
@@ -14,11 +14,6 @@
 
 #include "addons/messaging/node/messages/message_retry.h"
 
-/* First protocol versions that support the header, and batches and inquiries (status_inquiry.h). */
-#define MESSAGE_HEAD_VERSION   5
-#define MESSAGE_BATCH_VERSION  6
-#define MESSAGE_FETCH_VERSION  8 /* and the first that supports fetch.c */
-#define MESSAGE_DIRECT_VERSION 8 /* reads the client of a direct message */
 #define MESSAGE_HEAD_MAX_BYTES (2 + UINT8_MAX + 16)
 
 struct message_head {

@@ -12,13 +12,9 @@ enum {
     NOTE_COPIES = 240,
     NOTE_INQUIRY = 248, /* asks what became of some messages */
     NOTE_REPORT = 249,  /* says what became of them */
-    /* For nodes of protocol version 5. The id of one message follows. */
-    NOTE_WAS_READ = 251,
-    NOTE_IS_READ = 252,
 };
 
-#define MESSAGE_LOOKUP_VERSION 8   /* first protocol version that knows NOTE_IS_LOOKUP */
-#define NOTE_RETRY_MARKER      255 /* in place of an outcome */
+#define NOTE_RETRY_MARKER 255 /* in place of an outcome */
 
 enum {
     INQUIRY_OPENS = 1,  /* the receiver has just opened a mailbox on the asking node */
@@ -39,7 +35,7 @@ enum message_outcome {
     MESSAGE_OUTCOME_READ,
     MESSAGE_OUTCOME_HEARD, /* sent over a connection that does not confirm its messages */
     MESSAGE_OUTCOME_DELETED,
-    MESSAGE_OUTCOME_FAILED, /* nodes before MESSAGE_RETRY_VERSION get DELETED instead */
+    MESSAGE_OUTCOME_FAILED,
     MESSAGE_OUTCOMES
 };
 

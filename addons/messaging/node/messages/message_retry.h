@@ -7,9 +7,6 @@
 
 #include "addons/messaging/node/messages/bytes.h"
 
-#define MESSAGE_RETRY_VERSION           8 /* first protocol version that reads the prefix */
-#define MESSAGE_RETRY_UNLIMITED_VERSION 9 /* first one that accepts any number of attempts */
-
 #define ATTEMPTS_UNKNOWN UINT32_MAX /* the node that has the message counts the rejection */
 #define ATTEMPTS_WIDE    254        /* in place of the count, which then follows in four bytes */
 

@@ -23,7 +23,7 @@ static inline bool mailbox_is_off(const struct api *api, struct span peer_id)
            !mailbox_is_listing(view_peer_find(&api->view, peer_id));
 }
 
-/* Nodes before 1.5.0 do not know that this node has messages off. These functions respond to them,
- * so that they do not wait for a timeout. They keep their copies of queued messages. */
+/* Another node may not have learned yet that this one has messages off. These functions respond to
+ * it, so that it does not wait for a timeout. It keeps its copies of queued messages. */
 void messages_refuse_letter(const struct api *, const struct gossip_event *);
 void messages_refuse_note(struct api *, uint64_t node, struct span text);

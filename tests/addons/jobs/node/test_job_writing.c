@@ -132,31 +132,6 @@ Test(job_writing, worker_and_requester_may_leave_meanwhile)
     cr_assert_eq(jobs_count_now(work_of(&stage->api)->jobs).running, 0);
 }
 
-static bool is_translated;
-
-static void hear_note(struct span text)
-{
-    struct note note;
-
-    is_translated =
-        note_read(text, &note) && note.text.len > LARGE_BYTES &&
-        memcmp(note.text.data, "{\"content_type\":\"text/plain\",\"data\":\"\\nxx", 41) == 0;
-}
-
-Test(job_writing, nodes_of_release_1_2_0_get_json)
-{
-    stage_member(stage, STAGE_OTHER, "n2", "1.2.0");
-    stage_peer(stage, STAGE_OTHER, "old", "old", "{}");
-    stage->on_note = hear_note;
-    (void)ask_for("old", large);
-    while (!work_of(&stage->api)->writing.is_running) {
-        stage_obey(stage);
-        (void)work_turn(&stage->api);
-    }
-    turn();
-    cr_assert(is_translated);
-}
-
 /* Receives a large job from the other node. */
 static void receive_job(uint64_t number)
 {

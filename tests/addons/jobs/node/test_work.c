@@ -506,17 +506,6 @@ Test(work, over_http_a_requester_that_leaves_stops_the_work)
     }
 }
 
-Test(work, peers_at_nodes_of_an_earlier_release_are_not_asked)
-{
-    struct http_conn *requester = conn_client();
-
-    stage_member(stage, STAGE_OTHER, "n2", "");
-    stage_peer(stage, STAGE_OTHER, "old", "echo", "");
-    frame_say_text(requester, ASK_CLOSELY);
-    cr_assert(
-        says(hears_now(requester), "workers at node n2 cannot take jobs until it is upgraded"));
-}
-
 Test(work, and_has_the_type_and_the_status_that_it_names)
 {
     char *answer = answered("/v1/peers/bob/ask?timeout=3", "Content-Type: image/png\r\n", "\x89PNG",

@@ -82,7 +82,7 @@ static void open_nodes(size_t count)
     for (size_t i = 0; i < count; i++) {
         nodes[i] = stage_new();
         stage_member(nodes[i], STAGE_OWN, "n1", "1.3.0");
-        stage_member(nodes[i], STAGE_OTHER, "n2", roll(3) == 0 ? "1.2.0" : "1.3.0");
+        stage_member(nodes[i], STAGE_OTHER, "n2", "1.3.0");
     }
     for (size_t i = 0; i < count && count == 2; i++)
         nodes[i]->other = nodes[1 - i];

@@ -457,7 +457,6 @@ void market_move(size_t worker, size_t node, uint64_t ms)
     workers[worker].next = node;
     workers[worker].arrives_ms = market_now_ms + ms;
     jobs_worker(from, market_now_ms, worker, 0);
-    cr_assert(jobs_worker_may_move(from, worker));
     give_back_all(worker);
     jobs_worker_move(from, market_now_ms, worker, 1 + market_now_ms);
     drain(workers[worker].node);

@@ -403,13 +403,6 @@ Test(signal_client, a_message_that_is_too_large_costs_nobody_a_connection)
 
 /* --- y-webrtc --- */
 
-/* Adds a node whose release does not support groups. Its clients and those on other nodes can only
- * find each other in the registry. */
-static void meet_an_old_node(void)
-{
-    stage_member(stage, STAGE_OTHER, "n2", "");
-}
-
 static struct http_conn *in_room(const char *topic)
 {
     struct http_conn *conn = signal_client_at("/y-webrtc");
@@ -458,9 +451,7 @@ Test(signal_client, a_message_to_a_room_can_have_many_members)
 
 Test(signal_client, rooms_are_not_to_be_read_off_the_registry)
 {
-    meet_an_old_node();
     in_room("secret plans");
-    cr_assert_eq(peers_shown(), 1U);
     cr_assert_null(strstr(answer_to("GET", "/v1/peers", NULL), "secret"));
     cr_assert_null(strstr(answer_to("GET", "/discover", NULL), "secret"));
 }
@@ -483,74 +474,6 @@ Test(signal_client, what_was_said_while_a_room_was_entered_is_heard_then)
     cr_assert_eq(taken, frames.len);
     buffer_free(&frames);
     cr_assert_str_eq(frames_told(conn), "text {\"type\":\"pong\"}\n");
-}
-
-/* Takes all commands from the queue. Returns how many of the messages in them are for this peer.
- * Each must be encrypted so that only members of the room can read it. */
-static size_t letters_to(const char *peer_id, const struct signal_identity *room)
-{
-    struct gossip_command *command;
-    size_t count = 0;
-
-    while ((command = stage_command(stage)) != NULL) {
-        uint8_t plain[512];
-        struct span text;
-
-        if (command->kind == GOSSIP_PUBLISH) {
-            bridge_command_free(command);
-            continue;
-        }
-        cr_assert_eq(command->kind, GOSSIP_SEND);
-        cr_assert_null(memmem(command->letter.text.data, command->letter.text.len, "publish", 7));
-        cr_assert(signal_identity_open(room, command->letter.text, plain, &text));
-        count += span_equal(command->letter.to, span_of_text(peer_id));
-        bridge_command_free(command);
-    }
-    return count;
-}
-
-Test(signal_client, who_was_there_before_it_was_said_hears_it_also_when_seen_later)
-{
-    struct signal_identity room;
-
-    meet_an_old_node();
-    struct http_conn *one = in_room("r");
-    signal_identity_derive(&room, "y-webrtc", span_of_text("r"), span_of_text("x"));
-    frame_say_text(one, "{\"type\":\"publish\",\"topic\":\"r\"}");
-    frames_told(one);
-    stage_peer(stage, STAGE_OTHER, "at-once", room.archetype, "{}");
-    cr_assert_eq(letters_to("at-once", &room), 1U);
-    stage_peer(stage, STAGE_OTHER, "elsewhere", "other", "{}");
-    cr_assert_eq(letters_to("elsewhere", &room), 0U);
-    stage_wait(stage, 1);
-    stage_peer(stage, STAGE_OTHER, "afterwards", room.archetype, "{}");
-    cr_assert_eq(letters_to("afterwards", &room), 0U, "it speaks itself, and is heard here");
-}
-
-/* Two clients join in the same millisecond, so their ids decide which client calls the other. On
- * this node, ids begin with "y-webrtc", which is between "a" and "z". */
-Test(signal_client, of_two_that_enter_at_once_one_hears_the_other)
-{
-    const char *said = "{\"type\":\"publish\",\"topic\":\"r\"}";
-    struct http_conn *conn = conn_upgraded("/y-webrtc", "");
-    struct signal_identity room;
-
-    meet_an_old_node();
-    signal_identity_derive(&room, "y-webrtc", span_of_text("r"), span_of_text("x"));
-    frames_told(conn);
-    frame_say_text(conn, "{\"type\":\"subscribe\",\"topics\":[\"r\"]}");
-    frames_told(conn);
-    stage_peer(stage, STAGE_OTHER, "z-seen", room.archetype, "{}");
-    frame_say_text(conn, said);
-    frames_told(conn);
-    cr_assert_eq(letters_to("z-seen", &room), 0U, "it speaks itself, and is heard here");
-    stage_peer(stage, STAGE_OTHER, "z-unseen", room.archetype, "{}");
-    cr_assert_eq(letters_to("z-unseen", &room), 0U);
-    stage_peer(stage, STAGE_OTHER, "a-unseen", room.archetype, "{}");
-    cr_assert_eq(letters_to("a-unseen", &room), 1U);
-    frame_say_text(conn, said);
-    frames_told(conn);
-    cr_assert_eq(letters_to("z-seen", &room), 1U, "an answer is for all");
 }
 
 /* If joining a room fails, the node must retry, because the protocol has no error message for the

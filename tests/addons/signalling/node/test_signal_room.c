@@ -143,19 +143,6 @@ Test(signal_room, if_first_words_cross_the_ids_decide_who_calls)
     cr_assert(says(frames_told(conn), HEARD), "that one has come later");
 }
 
-Test(signal_room, who_is_in_it_becomes_a_peer_when_a_node_comes_that_knows_no_groups)
-{
-    struct http_conn *conn = subscribed();
-
-    stage_member(stage, STAGE_OTHER, "n2", "");
-    frames_told(conn);
-    frames_told(conn);
-    cr_assert_eq(stage->api.view.peers.count, 1U);
-    stage_disconnect(conn);
-    stage_obey(stage);
-    cr_assert_eq(stage->api.view.peers.count, 0U);
-}
-
 Test(signal_room, a_connection_may_be_in_many)
 {
     struct http_conn *conn = conn_upgraded("/y-webrtc", "");

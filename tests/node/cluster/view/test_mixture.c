@@ -5,14 +5,15 @@
 
 #include <criterion/criterion.h>
 
-static const struct alive first = {.protocol_version = 1}; /* release 0.1.0 */
+static const struct alive first = {
+    .protocol_version = 9, .oldest = 1, .release = {(const uint8_t *)"1.11.0", 6}};
 static const struct alive second = {
-    .protocol_version = 2, .oldest = 1, .release = {(const uint8_t *)"1.1.0", 5}};
+    .protocol_version = 10, .oldest = 9, .release = {(const uint8_t *)"3.0.0", 5}};
 static const struct alive second_again = {
-    .protocol_version = 2, .oldest = 1, .release = {(const uint8_t *)"1.1.1", 5}};
-/* A later release, whose messages release 0.1.0 cannot read. */
+    .protocol_version = 10, .oldest = 9, .release = {(const uint8_t *)"3.0.1", 5}};
+/* A later release, whose messages the first one cannot read. */
 static const struct alive third = {
-    .protocol_version = 3, .oldest = 2, .release = {(const uint8_t *)"2.0.0", 5}};
+    .protocol_version = 11, .oldest = 10, .release = {(const uint8_t *)"4.0.0", 5}};
 static const struct alive unknown = {0};
 
 static enum mixture_kind of(const struct alive *a, const struct alive *b, const struct alive *c)

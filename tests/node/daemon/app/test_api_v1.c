@@ -138,14 +138,13 @@ Test(api_v1, an_upgrade_node_by_node_can_be_followed)
 {
     char now[80];
 
-    snprintf(now, sizeof now, "\"protocol\":%d,\"protocol_oldest\":1,\"release\":\"1.1.0\"",
+    snprintf(now, sizeof now, "\"protocol\":%d,\"protocol_oldest\":9,\"release\":\"1.1.0\"",
              PROTOCOL_VERSION);
     cr_assert(answers("GET", "/v1/status", NULL, 200, "\"mixed\":false,\"compatible\":true"));
     cr_assert(answers("GET", "/v1/members", NULL, 200, now));
-    stage_member(stage, STAGE_OTHER, "n2", "");
+    stage_member(stage, STAGE_OTHER, "n2", "99.0.0");
     cr_assert(answers("GET", "/v1/status", NULL, 200, "\"mixed\":true,\"compatible\":true"));
-    cr_assert(answers("GET", "/v1/members", NULL, 200,
-                      "\"protocol\":1,\"protocol_oldest\":1,\"release\":null"));
+    cr_assert(answers("GET", "/v1/members", NULL, 200, "\"release\":\"99.0.0\""));
     cr_assert(answers("GET", "/metrics", NULL, 200, "aurora_mixed 1\n"));
 }
 

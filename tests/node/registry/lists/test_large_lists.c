@@ -159,13 +159,13 @@ static struct http_conn *job_posted(const char *target)
 
 Test(large_lists, job_finds_a_worker_behind_the_peers_of_its_first_search)
 {
+    enum { UNKNOWN_NODE = 3 }; /* cannot take jobs */
     struct http_conn *worker = conn_worker("z", 1);
     char id[24];
 
-    stage_member(stage, STAGE_OTHER, "too-old-for-jobs", "");
     for (int i = 0; i < JOB_SEARCH_MATCHES_MAX; i++) {
         snprintf(id, sizeof id, "p%d", i);
-        stage_peer(stage, STAGE_OTHER, id, "echo", "{}");
+        stage_peer(stage, UNKNOWN_NODE, id, "echo", "{}");
     }
     (void)job_posted("/v1/ask?archetype=echo");
     cr_assert(says(frames_now(worker), "\"type\":\"job\""));

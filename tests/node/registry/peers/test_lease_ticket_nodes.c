@@ -18,9 +18,8 @@ static void member_add(const char *observed, const char *advertised, const char 
 {
     struct view_member *member = &members[api.view.member_count];
 
-    *member = (struct view_member){
-        .state = MEMBER_ALIVE,
-        .alive = {.protocol_version = TICKETS_VERSION, .address_count = second != NULL ? 2 : 1}};
+    *member = (struct view_member){.state = MEMBER_ALIVE,
+                                   .alive = {.address_count = second != NULL ? 2 : 1}};
     cr_assert(net_parse(observed, 0, &member->addr));
     cr_assert(net_parse(advertised, 0, &member->alive.addresses[0]));
     cr_assert(second == NULL || net_parse(second, 0, &member->alive.addresses[1]));

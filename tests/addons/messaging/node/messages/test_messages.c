@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "addons/messaging/node/messages/delivery.h"
 #include "tests/node/asking.h"
 
 TestSuite(messages, .init = stage_begin, .fini = stage_end);
@@ -40,28 +41,37 @@ static void reply(uint64_t request, enum gossip_result result)
     messages_turn(&stage->api);
 }
 
-/* Returns the next internal message that this node sends to another one, or "". */
-static const char *next_note(void)
+/* Returns true if this node has asked another one what became of the message. */
+static bool has_asked_about(struct span id)
 {
-    static char text[1 + TOKEN_TEXT_BYTES];
     struct gossip_command *command;
+    struct message_note note;
+    enum message_outcome outcome;
+    struct span listed;
+    bool has_asked = false;
 
-    text[0] = '\0';
     while ((command = stage_command(stage)) != NULL) {
-        if (command->kind == GOSSIP_TELL_HOST)
-            snprintf(text, sizeof text, "%.*s", (int)command->note.text.len,
-                     (const char *)command->note.text.data);
+        if (command->kind == GOSSIP_TELL_HOST && message_note_read(command->note.text, &note))
+            while (message_note_next(&note, &outcome, &listed))
+                has_asked |= note.kind == NOTE_INQUIRY && span_equal(listed, id);
         bridge_command_free(command);
     }
-    return text;
+    return has_asked;
 }
 
-static void note_comes(const char *text)
+static void reported_as_read(struct span id)
 {
+    struct buffer text;
+
+    buffer_init(&text, SIZE_MAX);
+    message_note_begin(
+        &text, &(struct message_note){.kind = NOTE_REPORT, .receiver = span_of_text("kai")});
+    message_note_add(&text, MESSAGE_OUTCOME_READ, id);
     stage_event(stage,
                 (struct gossip_event){
                     .kind = GOSSIP_EVENT_NOTE,
-                    .note = {.node = STAGE_OTHER, .letter = letter_of_text(span_of_text(text))}});
+                    .note = {.node = STAGE_OTHER, .letter = letter_of_text(buffer_span(&text))}});
+    buffer_free(&text);
 }
 
 static void comes_and_goes(const char *peer_id)
@@ -79,7 +89,6 @@ Test(messages, a_peer_that_is_away_gets_its_message_when_it_comes)
     messages_turn(&stage->api);
     cr_assert(hears(sender, 202, "\"state\":\"waiting\""));
     cr_assert_eq(next_letter(&request).len, 0U);
-    stage_member(stage, STAGE_OTHER, "n2", "1.3.0");
     stage_peer(stage, STAGE_OTHER, "kai", "", "{}");
     struct span text = next_letter(&request), data;
     struct message_head head;
@@ -89,18 +98,6 @@ Test(messages, a_peer_that_is_away_gets_its_message_when_it_comes)
     cr_assert_eq(message_find(&messages_of(&stage->api)->store, head.id)->state, MESSAGE_DELIVERED);
 }
 
-Test(messages, older_nodes_get_plain_letters)
-{
-    uint64_t request = 0;
-
-    stage_member(stage, STAGE_OTHER, "n2", "1.2.0");
-    stage_peer(stage, STAGE_OTHER, "kai", "", "{}");
-    struct http_conn *sender = conn_told(WRITE);
-    cr_assert(span_equal(next_letter(&request), span_of_text("7")));
-    reply(request, RESULT_OK);
-    cr_assert(hears(sender, 200, "\"state\":\"delivered\""));
-}
-
 Test(messages, a_letter_that_is_lost_is_sent_again_with_the_same_id)
 {
     uint64_t request = 0;
@@ -108,7 +105,6 @@ Test(messages, a_letter_that_is_lost_is_sent_again_with_the_same_id)
     struct span data;
     char room[TOKEN_TEXT_BYTES];
 
-    stage_member(stage, STAGE_OTHER, "n2", "1.3.0");
     stage_peer(stage, STAGE_OTHER, "kai", "", "{}");
     struct http_conn *sender = conn_told(WRITE);
     cr_assert(message_head_read(next_letter(&request), &first, &data));
@@ -131,15 +127,12 @@ Test(messages, a_node_asks_whether_a_message_has_arrived_if_the_answer_is_lost)
     uint64_t request = 0;
     struct message_head head;
     struct span data;
-    char note[1 + TOKEN_TEXT_BYTES] = "\373";
 
-    stage_member(stage, STAGE_OTHER, "n2", "1.3.0");
     stage_peer(stage, STAGE_OTHER, "kai", "", "{}");
     (void)conn_told(WRITE);
     cr_assert(message_head_read(next_letter(&request), &head, &data));
-    memcpy(note + 1, head.id.data, head.id.len);
     reply(request, RESULT_LOST);
-    cr_assert_str_eq(next_note(), note);
+    cr_assert(has_asked_about(head.id));
 }
 
 /* The receiver's node reports that the message was read. This report may overtake the reply to the
@@ -149,14 +142,11 @@ Test(messages, a_message_that_was_read_is_not_sent_again)
     uint64_t request = 0;
     struct message_head head;
     struct span data;
-    char note[1 + TOKEN_TEXT_BYTES] = "\374";
 
-    stage_member(stage, STAGE_OTHER, "n2", "1.3.0");
     stage_peer(stage, STAGE_OTHER, "kai", "", "{}");
     struct http_conn *sender = conn_told(WRITE);
     cr_assert(message_head_read(next_letter(&request), &head, &data));
-    memcpy(note + 1, head.id.data, head.id.len);
-    note_comes(note);
+    reported_as_read(head.id);
     reply(request, RESULT_LOST);
     cr_assert(hears(sender, 200, "delivered"));
     stage_wait(stage, MESSAGE_RETRY_MAX_MS);
@@ -272,10 +262,6 @@ Test(messages, a_connection_gets_a_message_once)
     cr_assert_eq(count_of(frames_now(kai), "\"message\":\"m1\""), 1U);
     cr_assert(offer(span_of(text, len + 1)));
     cr_assert_eq(count_of(frames_now(kai), "\"message\":\"m1\""), 0U);
-    note_comes("\373m1");
-    cr_assert_str_eq(next_note(), "\374m1");
-    note_comes("\373m2");
-    cr_assert_str_empty(next_note());
 }
 
 static bool offer_message(const char *id)
@@ -335,7 +321,6 @@ Test(messages, a_late_delivery_changes_the_state_of_a_waiting_message)
 
     frame_say_text(kai, "{\"type\":\"register\",\"peer_id\":\"kai\",\"port\":0}");
     (void)frames_told(kai);
-    stage_member(stage, STAGE_OWN, "n1", "1.3.0");
     struct http_conn *sender = conn_told(WRITE);
     struct span letter = next_letter(&event.reply.request);
     letter = span_of(memcpy(text, letter.data, letter.len), letter.len);
@@ -356,6 +341,25 @@ Test(messages, who_waits_for_messages_hears_that_there_are_none_when_the_node_st
     stage_obey(stage);
     api_stop(&stage->api, false);
     cr_assert(hears(kai, 200, "{\"messages\":[]}"));
+}
+
+Test(messages, returned_message_of_a_visitor_is_not_queued)
+{
+    static const char *const clients[] = {VISITOR_ID, "other"};
+    uint8_t room[MESSAGE_HEAD_MAX_BYTES + 1];
+
+    stage_peer(stage, STAGE_OTHER, "kai", "", "{}");
+    for (size_t i = 0; i < 2; i++) {
+        size_t len =
+            message_head_write(&(struct message_head){.token_id = span_of_text(clients[i])}, room);
+        room[len++] = '7';
+        struct letter *letter =
+            letter_with_text(span_of_text("mia"), span_of_text("kai"), span_of(room, len));
+
+        message_submit_returned(&stage->api, NULL, letter);
+        letter_release(letter);
+        cr_assert_eq(next_letter(&(uint64_t){0}).len > 0, i == 1);
+    }
 }
 
 /* --- Batches --- */

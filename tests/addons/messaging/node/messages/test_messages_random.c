@@ -263,7 +263,7 @@ static void play(unsigned seed)
     for (unsigned i = 0; i < 2; i++) {
         nodes[i] = stage_new();
         stage_member(nodes[i], STAGE_OWN, "n1", "1.4.0");
-        stage_member(nodes[i], STAGE_OTHER, "n2", seed % 3 == 0 ? "1.3.0" : "1.4.0");
+        stage_member(nodes[i], STAGE_OTHER, "n2", "1.4.0");
     }
     nodes[0]->other = nodes[1];
     nodes[1]->other = nodes[0];
