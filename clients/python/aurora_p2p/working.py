@@ -433,6 +433,9 @@ class Worker(Changing):
                     if job.work is None:
                         raise AuroraStopped("the worker has stopped")
                     text = await asyncio.wrap_future(job.work)
+                    # If the job was already done, Python 3.13 has not yielded to the loop, and the
+                    # result would overtake the parts that put() has queued there.
+                    await asyncio.sleep(0)
         except asyncio.CancelledError:
             if not job.is_stopped:
                 text = job.failed(AuroraStopped("the worker was stopped"))
