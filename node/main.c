@@ -12,6 +12,7 @@
 #include "node/daemon/config/advertise_choice.h"
 #include "node/daemon/config/data_choice.h"
 #include "node/daemon/config/dry_run.h"
+#include "node/daemon/config/exposure.h"
 #include "node/daemon/config/service_unit.h"
 #include "node/daemon/config/settings_report.h"
 #include "node/daemon/daemon.h"
@@ -59,8 +60,10 @@ int main(int argc, char **argv)
     int is_test_run = argc > 1 && strcmp(argv[1], "--test-run") == 0;
     argc -= is_report + is_test_run;
     argv += is_report + is_test_run;
-    enum config_outcome outcome = config_parse(&config, argc, argv, error);
-    if (config.is_check)
+    bool is_for_service = argc == 2 && strcmp(argv[1], "--check-service") == 0;
+    enum config_outcome outcome = is_for_service ? service_unit_parse(&config, error)
+                                                 : config_parse(&config, argc, argv, error);
+    if (config.is_check && !is_for_service)
         outcome = service_unit_apply(&config, outcome, argc, argv, error);
     config.is_test_run = is_test_run;
     if (is_report && outcome == CONFIG_RUN) {
@@ -70,6 +73,11 @@ int main(int argc, char **argv)
     if (outcome == CONFIG_RUN || outcome == CONFIG_CHECK) {
         if (!data_choice_check(&config, error))
             return fail_with(error, DAEMON_WRONG);
+        if (!exposure_check(&config, error)) {
+            (void)fail_with(error, DAEMON_WRONG);
+            exposure_print_advice(&config);
+            return DAEMON_WRONG;
+        }
         listeners_warn_of_shared_port(&config);
     }
     /* Not DAEMON_WRONG: the network may not be up yet, so the service manager should try again. */

@@ -46,8 +46,7 @@ static void configure_gossip(struct daemon *daemon, struct gossip_config *out)
         out->unsynced_ms = SAVE_LAZY_MS;
     out->relay = config->relay;
     out->disabled = addons_flags(addon_table, addons_turned_off(config));
-    for (size_t i = 0; i < config->http_count && config->access == ACCESS_OPEN; i++)
-        out->is_open |= !net_is_loopback(&config->http[i]);
+    out->is_open = config_is_open_to_network(config);
     out->seed_count = seeds_addresses(&daemon->joining.seeds, out->seeds);
     out->has_seed_names = seeds_have_names(&daemon->joining.seeds);
     out->forget_after_s = config_forget_after_s(config);

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "node/daemon/config/exposure.h"
 #include "node/daemon/config/sources.h"
 #include "node/daemon/daemon_parts.h"
 #include "node/daemon/notify.h"
@@ -26,7 +27,8 @@ static bool reload(struct daemon *daemon, char error[ERROR_MAX_BYTES])
 {
     struct node_config config;
 
-    if (config_parse(&config, daemon->argc, daemon->argv, error) != CONFIG_RUN)
+    if (config_parse(&config, daemon->argc, daemon->argv, error) != CONFIG_RUN ||
+        !exposure_check_reload(daemon->config, &config, error))
         return notify_failed("reload.failed", RELOAD_FAILED_TEXT, error);
     memcpy(config.data, daemon->config->data, sizeof config.data); /* chosen only at startup */
     if (!secrets_load(&daemon->secrets, daemon->config->cluster, &config, error))

@@ -11,7 +11,6 @@
 #include "node/registry/access/token_clock.h"
 #include "node/storage/keyring.h"
 #include "node/system/log.h"
-#include "node/system/net.h"
 
 /* How often to check the key file. The interval is short because an operator who rotates keys has
  * to wait until all nodes have read the file. */
@@ -128,26 +127,6 @@ void secrets_follow(struct secrets *secrets, struct driver *driver)
         driver_set_keyring(driver, &secrets->keyring);
 }
 
-static void say_how_open(const struct node_config *config)
-{
-    char text[NET_TEXT_BYTES];
-
-    if (config->key_file[0] == '\0')
-        log_say(LOG_LEVEL_WARNING, "cluster.open",
-                "--key-file is not set: anyone who can reach the gossip port and knows the cluster "
-                "name can join and change everything",
-                log_text("cluster", config->cluster));
-    for (size_t i = 0; i < config->http_count && config->access == ACCESS_OPEN; i++) {
-        if (net_is_loopback(&config->http[i]))
-            continue;
-        log_say(LOG_LEVEL_WARNING, "access.open",
-                "anyone who can reach the HTTP port can read and change everything; restrict this "
-                "with --access",
-                log_text("http", net_text(&config->http[i], text)));
-        break;
-    }
-}
-
 bool secrets_open(struct secrets *secrets, const struct node_config *config, struct loop *loop,
                   char error[ERROR_MAX_BYTES])
 {
@@ -161,10 +140,7 @@ bool secrets_open(struct secrets *secrets, const struct node_config *config, str
      * later */
     key_file_look(secrets);
     loop_timer_init(&secrets->timer, loop, secrets_on_time, secrets);
-    if (!secrets_load(secrets, config->cluster, config, error))
-        return false;
-    say_how_open(config);
-    return true;
+    return secrets_load(secrets, config->cluster, config, error);
 }
 
 void secrets_close(struct secrets *secrets)

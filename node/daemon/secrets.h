@@ -32,8 +32,7 @@ struct secrets {
     struct driver *driver; /* NULL until the gossip core exists */
 };
 
-/* Reads all secrets, and warns if the cluster or the HTTP API is open to everybody. Returns false
- * and sets `error` on failure. */
+/* Reads all secrets. Returns false and sets `error` on failure. */
 bool secrets_open(struct secrets *, const struct node_config *, struct loop *,
                   char error[ERROR_MAX_BYTES]);
 /* Reads all secrets again. `cluster` is the name of the running cluster, which a reload cannot

@@ -26,7 +26,7 @@ ANYWHERE = ["--bind", "127.0.0.1:0", "--http", "127.0.0.1:0"]
 
 # Log events that this test triggers.
 SEEN = """
-alone bind.failed catching_up cluster.open conflict.key_in_use conflict.name converged data.none
+alone bind.failed catching_up conflict.key_in_use conflict.name converged data.none
 data.unusable joined keys.unusable leaving left member.accused member.alive member.dead member.left
 member.suspect packet.unknown_key peer.down peer.up peer.update ready reload.failed reloaded
 restored stopped stopping store.epoch_damaged store.snapshot_damaged
@@ -34,7 +34,7 @@ restored stopped stopping store.epoch_damaged store.snapshot_damaged
 # Events that would need a full disk, a DNS server, another configuration, or hours of waiting. The
 # test only checks that the program contains their names.
 RARE = """
-access.open certificate.out_of_time certificate.read certificate.unusable clock.set
+certificate.out_of_time certificate.read certificate.unusable clock.set
 cluster.incompatible cluster.mixed cluster.uniform conflict.key_higher control.failed cut_off
 drain.cut_off epoch.raised http.absent http.few_descriptors http.no_thread invitation.accepted
 invitation.made join.unresolved journal.not_cut journal.not_saved journal.not_shortened keys.exposed

@@ -104,19 +104,6 @@ static bool urls_prefer(json_t *urls, const char *address)
     return is_ip && own_ip_is_wildcard(ip);
 }
 
-/* Warns if a node needs no token. The new member inherits this node's --access. */
-static void say_if_open(const struct request *request)
-{
-    struct client_said said;
-    client_ask(&request->client, request->data, "GET", "/v1/status", NULL, &said);
-    json_auto_t *status = said.http == 200 ? json_text_read(said.text, 0) : NULL;
-    free(said.text);
-    if (strcmp(json_text_in(status, "open_to"), "network") == 0)
-        output_say("WARNING: anyone who can reach this cluster can change everything and send jobs "
-                   "to its peers, including those at the new node. First set `access = write` "
-                   "(--access write) on every node, and restart them");
-}
-
 static void say_closed(const json_t *answer, const char *closed)
 {
     const char *address = json_text_of(answer, "address");
@@ -202,8 +189,6 @@ static enum exit_status run_invite(const struct request *request)
     const char *closed = json_text_of(answer, "closed");
     if (closed != NULL)
         say_closed(answer, closed);
-    else
-        say_if_open(request);
     invitation_show(request, answer);
     return EXIT_DONE;
 }

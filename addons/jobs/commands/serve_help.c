@@ -30,7 +30,7 @@ const char serve_help[] =
     "The sender chooses AURORA_FROM, AURORA_CONTEXT and the input. Never use them as a path,\n"
     "an option or shell code without checking them.\n"
     "\n"
-    "Without --access, everyone who can reach a node of the cluster can run the command, which\n"
+    "If a node of the cluster needs no token, all of its clients can run the command, which\n"
     "includes other users of this machine. Do not run this program as root.\n"
     "\n"
     "A peer with --about, or without --archetype, counts as an agent, and cross-origin requests\n"

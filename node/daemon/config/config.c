@@ -19,6 +19,7 @@
 #include "base/utf8.h"
 #include "node/daemon/config/interfaces.h"
 #include "node/daemon/config/options.h"
+#include "node/daemon/config/retired.h"
 #include "node/daemon/config/sources.h"
 #include "node/http/http_capacity.h"
 #include "node/system/file.h"
@@ -152,8 +153,6 @@ static bool reader_set(struct reader *reader, const struct option *option, const
     struct node_config *config = reader->config;
     char value[VALUE_MAX_BYTES], place[CONFIG_PATH_MAX_BYTES + 32];
 
-    if (option == NULL)
-        return refuse_unknown(reader, name);
     text = input_trim(text);
     if (!utf8_is_valid(text) || memchr(text.data, '\0', text.len) != NULL)
         return refuse(reader->error, "%s%s: the value is not valid UTF-8", reader->source, name);
@@ -161,6 +160,13 @@ static bool reader_set(struct reader *reader, const struct option *option, const
         return refuse(reader->error, "%s%s: the value is too long", reader->source, name);
     memcpy(value, text.data, text.len);
     value[text.len] = '\0';
+    const struct retired_setting *retired = retired_find(option->name, value);
+    if (retired != NULL)
+        return retired->step == NULL ||
+               refuse(reader->error, "%s%s: \"%.100s\" is no longer supported; %s", reader->source,
+                      name, value, retired->step);
+    if (option_find(option->name) == NULL)
+        return refuse_unknown(reader, name);
     uint64_t bit = option_bit(option);
     bool is_unset = option_is_unset(option, value);
     bool is_first = !option->is_list || is_unset || (reader->begun & bit) == 0 ||
@@ -264,7 +270,7 @@ static bool reader_line(struct reader *reader, struct span line)
     struct span value = span_of(equals + 1, line.len - name_len - 1);
     struct span name_text = input_trim(span_of(line.data, name_len));
     snprintf(name, sizeof name, "%.*s", (int)name_text.len, (const char *)name_text.data);
-    const struct option *option = option_find(name);
+    const struct option *option = retired_or_current(name, &(struct option){0});
     if (option == NULL)
         return refuse_unknown(reader, name);
     if (is_config(name))
@@ -310,24 +316,31 @@ static bool config_parse_file(struct node_config *config, char error[ERROR_MAX_B
 
 /* --- The environment --- */
 
-/* Like parse_command_line, reads either only the configuration file's name or all other options. An
- * empty variable counts as unset, because Compose turns an undefined ${VARIABLE} into one. */
+/* An empty variable counts as unset, because Compose turns an undefined ${VARIABLE} into one. */
+static bool reader_variable(struct reader *reader, const char *name)
+{
+    char variable[OPTION_TEXT_BYTES];
+    const char *value = getenv(option_variable(name, variable));
+
+    /* aurora-sim takes its random seed from the same variable. A number is never a host. */
+    if (value == NULL || value[0] == '\0' ||
+        (strcmp(name, "seed") == 0 && strspn(value, "0123456789") == strlen(value)))
+        return true;
+    return reader_set(reader, retired_or_current(name, &(struct option){0}), variable,
+                      span_of_text(value));
+}
+
+/* Like parse_command_line, reads either only the configuration file's name or all other options. */
 static bool parse_environment(struct node_config *config, bool is_for_file, char *error)
 {
     struct reader reader = {config, "", 0, error};
-    char variable[OPTION_TEXT_BYTES];
 
-    for (size_t i = 0; i < options_count; i++) {
-        const char *value = getenv(option_variable(options[i].name, variable));
-
-        if (value == NULL || value[0] == '\0' || is_for_file != is_config(options[i].name))
-            continue;
-        /* aurora-sim takes its random seed from the same variable. A number is never a host. */
-        if (strcmp(options[i].name, "seed") == 0 && strspn(value, "0123456789") == strlen(value))
-            continue;
-        if (!reader_set(&reader, &options[i], variable, span_of_text(value)))
+    for (size_t i = 0; i < options_count; i++)
+        if (is_for_file == is_config(options[i].name) && !reader_variable(&reader, options[i].name))
             return false;
-    }
+    for (const struct retired_setting *row = retired_settings; row->name != NULL; row++)
+        if (!is_for_file && option_find(row->name) == NULL && !reader_variable(&reader, row->name))
+            return false;
     return true;
 }
 
@@ -379,11 +392,12 @@ static bool next_option(struct reader *reader, int argc, char **argv, int *at,
         return refuse_word(word, reader->error);
     memcpy(name, word + 2, len - 2);
     name[len - 2] = '\0';
-    if (option_find(name) == NULL)
+    const struct option *option = retired_or_current(name, &(struct option){0});
+    if (option == NULL)
         return refuse_unknown(reader, name);
     *value = word[len] == '=' ? word + len + 1 : *at < argc ? argv[(*at)++] : NULL;
     return *value != NULL || refuse(reader->error, "--%s: the value is missing; write --%s %s",
-                                    name, name, option_find(name)->value);
+                                    name, name, option->value);
 }
 
 /* Called twice: first parses only --config, then all other options. The caller reads the
@@ -417,7 +431,8 @@ static enum config_outcome parse_command_line(struct node_config *config, int ar
         if (!next_option(&reader, argc, argv, &at, name, &value))
             return CONFIG_WRONG;
         if (is_for_file == is_config(name) &&
-            !reader_set(&reader, option_find(name), name, span_of_text(value)))
+            !reader_set(&reader, retired_or_current(name, &(struct option){0}), name,
+                        span_of_text(value)))
             return CONFIG_WRONG;
     }
     return CONFIG_RUN;
@@ -555,15 +570,6 @@ bool config_is_nearby(const struct node_config *config)
 {
     return config->nearby == NEARBY_ON ||
            (config->nearby == NEARBY_IF_KEYED && config->key_file[0] != '\0');
-}
-
-bool config_is_open_to_network(const struct node_config *config)
-{
-    bool is_reachable = false;
-
-    for (size_t i = 0; i < config->http_count; i++)
-        is_reachable |= !net_is_loopback(&config->http[i]);
-    return is_reachable && config->has_access && config->access == ACCESS_OPEN;
 }
 
 /* A forgotten node is no longer probed, so after a long partition only seeds reunite it with the

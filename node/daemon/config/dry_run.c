@@ -136,8 +136,10 @@ static bool become_owner(const struct node_config *config)
                                 : stat(data, &about) == 0         ? getpwuid(about.st_uid)
                                 : strcmp(data, SERVICE_DATA) == 0 ? getpwnam("aurora")
                                                                   : NULL;
-    if (user == NULL || user->pw_uid == 0 || initgroups(user->pw_name, user->pw_gid) != 0 ||
-        setegid(user->pw_gid) != 0 || seteuid(user->pw_uid) != 0)
+    if (user == NULL || user->pw_uid == 0 || initgroups(user->pw_name, user->pw_gid) != 0)
+        return false;
+    service_unit_join_groups();
+    if (setegid(user->pw_gid) != 0 || seteuid(user->pw_uid) != 0)
         return false;
     printf("  %-12s %s, the owner of %s\n", "user", user->pw_name,
            service_unit_user() != NULL ? "the service" : data);

@@ -319,7 +319,7 @@ const struct option options[] = {
     {NULL, "key-file", "FILE",
      "A file with the cluster keys, one per line; create one with `aurora key new`. The first key "
      "encrypts packets, and all of them decrypt. Without a key, anyone who knows the cluster's "
-     "name can join.",
+     "name can join, so a --bind beyond loopback needs a key or --access open.",
      .is_live = true, PATH(key_file)},
     {NULL, "data", "DIR",
      "The directory that stores the node's identity, registrations and known members across "
@@ -348,7 +348,7 @@ const struct option options[] = {
                  "such as 192.0.2.7:4747 or eth0, or cluster-network",
      .is_list = true, .set = set_advertise},
     {NULL, "http", "ADDR[:PORT]",
-     "The address of the HTTP API. Set --access before you open it to a network. Repeat the option "
+     "The address of the HTTP API. An address beyond loopback needs --access. Repeat the option "
      "for up to 16 addresses; [::] alone also accepts IPv4. If the first address is 127.0.0.1, the "
      "node starts even if the others are not yet assigned to the host.",
      "127.0.0.1:4780",
@@ -432,7 +432,9 @@ const struct option options[] = {
 
     {"Clients", "access", "open|write|all",
      "Which requests need an access token: none (`open`), those that change something (`write`), "
-     "or `all`. Access control requires --key-file. Create tokens with `aurora token new`.",
+     "or `all`. Access control requires --key-file. Create tokens with `aurora token new`. "
+     "`auto` is `open`, but the node does not start if HTTP listens beyond loopback, or if gossip "
+     "does so without a key.",
      "open", .unset = "auto", .expected = "open, write or all", .set = set_access},
     {NULL, "ttl", "DURATION",
      "How long a registration lasts without a heartbeat, unless it specifies its own TTL.",

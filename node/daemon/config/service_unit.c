@@ -2,7 +2,9 @@
 /* service_unit.c - asks systemd how it runs the node, so that --check sees the same settings */
 #include "node/daemon/config/service_unit.h"
 
+#include <ctype.h>
 #include <glob.h>
+#include <grp.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,11 +15,14 @@
 
 #include "base/input.h"
 #include "base/service_names.h"
-#include "node/daemon/config/options.h"
+#include "node/daemon/config/exposure.h"
+#include "node/daemon/config/retired.h"
 
-#define UNIT_CONFIG    "/etc/aurora/node.conf"
-#define UNIT_MAX_BYTES 65536
-#define WORDS_MAX      1024
+#define UNIT_CONFIG      "/etc/aurora/node.conf"
+#define UNIT_KEYS        "/etc/aurora/keys"
+#define UNIT_CREDENTIALS "/run/credentials/aurora.service"
+#define UNIT_MAX_BYTES   65536
+#define WORDS_MAX        1024
 
 /* The output of `systemctl show`, with a NUL after each line. Empty if there is no unit. */
 static char unit[UNIT_MAX_BYTES];
@@ -38,7 +43,8 @@ static bool unit_read(void)
     FILE *output = popen("systemctl show-environment 2>/dev/null | sed -n 's/^AURORA_/Global=&/p';"
                          "systemctl show aurora.service -p Environment,EnvironmentFiles,ExecStart,"
                          "UnsetEnvironment,User,WorkingDirectory,ProtectHome,PrivateTmp,BindPaths,"
-                         "BindReadOnlyPaths,InaccessiblePaths,SupplementaryGroups 2>/dev/null",
+                         "BindReadOnlyPaths,InaccessiblePaths,Group,SupplementaryGroups "
+                         "2>/dev/null",
                          "re");
     if (output == NULL)
         return false;
@@ -118,7 +124,10 @@ static bool environment_replace(char error[ERROR_MAX_BYTES])
 
     for (size_t i = 0; i < options_count; i++)
         (void)unsetenv(option_variable(options[i].name, text));
+    for (const struct retired_setting *row = retired_settings; row->name != NULL; row++)
+        (void)unsetenv(option_variable(row->name, text));
     (void)setenv("STATE_DIRECTORY", SERVICE_DATA, 1);
+    (void)setenv("CREDENTIALS_DIRECTORY", UNIT_CREDENTIALS, 1);
     for (const char *at = NULL; *(at = unit_next("Global=", at)) != '\0';)
         variables_apply(at, variable_set);
     variables_apply(unit_next("Environment=", NULL), variable_set);
@@ -136,63 +145,102 @@ static bool environment_replace(char error[ERROR_MAX_BYTES])
     return true;
 }
 
-/* Adds the unit's options to `out`, except for the three files that the caller names itself.
- * systemctl prints no quotes, so a value extends to the next option. */
+/* Splits the unit's command line after the program's name, and expands its variables. */
+static bool command_split(wordexp_t *words)
+{
+    static char text[2 * UNIT_MAX_BYTES];
+    const char *at = strstr(unit_next("ExecStart=", NULL), "argv[]=");
+    size_t len = 0;
+
+    at = at != NULL ? strstr(at, "aurora-node ") : NULL;
+    const char *end = at != NULL ? strstr(at, " ; ") : NULL;
+    if (end == NULL)
+        return false;
+    for (; at < end; at++) {
+        if (strchr("*?[|&;<>()'\"\\`~", *at) != NULL) /* which systemd takes literally */
+            text[len++] = '\\';
+        text[len++] = *at;
+    }
+    text[len] = '\0';
+    return wordexp(text, words, WRDE_NOCMD) == 0;
+}
+
+/* Adds the unit's options to `out`, each as --NAME=VALUE. systemctl prints no quotes, so a value
+ * extends to the next option. */
 static int options_add(char **out, int count)
 {
-    static char text[UNIT_MAX_BYTES];
-    const char *start = strstr(unit_next("ExecStart=", NULL), " --");
-    const char *end = start != NULL ? strstr(start, " ; ") : NULL;
+    static char text[UNIT_MAX_BYTES], keys[] = "--key-file=" UNIT_KEYS;
     wordexp_t words;
     size_t len = 0;
-    bool is_skipped = false;
+    int first = count;
 
-    if (end == NULL)
-        return count;
-    (void)snprintf(text, sizeof text, "%.*s", (int)(end - start), start);
-    if (wordexp(text, &words, WRDE_NOCMD) != 0)
+    if (!command_split(&words))
         return count;
     for (size_t i = 0; i < words.we_wordc && count < WORDS_MAX / 2 && len < sizeof text - 1; i++) {
         const char *word = words.we_wordv[i];
         bool is_option = strncmp(word, "--", 2) == 0;
 
         if (is_option)
-            is_skipped = strstr(word, "--config") == word || strstr(word, "--data") == word ||
-                         strstr(word, "--key-file") == word;
-        if (is_skipped)
-            continue;
-        if (is_option)
             out[count++] = text + ++len;
+        if (count == first)
+            continue;
         const char *glue = is_option ? "" : strchr(out[count - 1], '=') != NULL ? " " : "=";
         len += (size_t)snprintf(text + len, sizeof text - len, "%s%s", glue, word);
     }
     wordfree(&words);
+    /* Each start copies the keys to one of these files, depending on the unit's release. */
+    for (int i = first; i < count; i++)
+        if (strcmp(out[i], "--key-file=/run/aurora/keys") == 0 ||
+            strcmp(out[i], "--key-file=" UNIT_CREDENTIALS "/keys") == 0)
+            out[i] = keys;
     return count;
+}
+
+/* Removes an option from `words`. Returns the last occurrence, or NULL. */
+static char *option_remove(char **words, int *count, const char *start)
+{
+    char *last = NULL;
+    int kept = 0;
+
+    for (int i = 0; i < *count; i++)
+        if (strstr(words[i], start) == words[i])
+            last = words[i];
+        else
+            words[kept++] = words[i];
+    *count = kept;
+    return last;
+}
+
+/* Returns true for the service's file, and for the draft of it that the setup commands check. */
+static bool is_installed(const char *file)
+{
+    char given[PATH_MAX], installed[PATH_MAX];
+
+    if (realpath(file, given) == NULL || realpath(UNIT_CONFIG, installed) == NULL ||
+        strstr(given, installed) != given)
+        return false;
+    const char *suffix = given + strlen(installed);
+    return suffix[0] == '\0' || strcmp(suffix, ".new") == 0;
+}
+
+static bool has_systemd(void)
+{
+    return access("/run/systemd/system", F_OK) == 0;
 }
 
 bool service_unit_owns(const struct node_config *config)
 {
     struct stat given, service;
 
-    return access("/run/systemd/system", F_OK) == 0 && stat(config->file, &given) == 0 &&
-           stat(UNIT_CONFIG, &service) == 0 && given.st_dev == service.st_dev &&
-           given.st_ino == service.st_ino;
+    return has_systemd() && stat(config->file, &given) == 0 && stat(UNIT_CONFIG, &service) == 0 &&
+           given.st_dev == service.st_dev && given.st_ino == service.st_ino;
 }
 
 bool service_unit_excuses(struct node_config *config, const char *problem)
 {
-    char given[PATH_MAX], installed[PATH_MAX];
-
-    if (!config->is_check || config->is_check_local || config->file[0] == '\0')
+    if (!config->is_check || config->is_check_local || config->file[0] == '\0' ||
+        is_installed(config->file))
         return false;
-    if (realpath(config->file, given) != NULL && realpath(UNIT_CONFIG, installed) != NULL &&
-        strstr(given, installed) == given) {
-        const char *suffix = given + strlen(installed);
-
-        /* The setup commands check a draft before they install it. */
-        if (suffix[0] == '\0' || strcmp(suffix, ".new") == 0)
-            return false;
-    }
     /* --dns has the same problem for UDP and TCP. */
     if (config->warning_count == 0 ||
         strcmp(config->warnings[config->warning_count - 1], problem) != 0)
@@ -204,24 +252,92 @@ bool service_unit_excuses(struct node_config *config, const char *problem)
 enum config_outcome service_unit_apply(struct node_config *config, enum config_outcome outcome,
                                        int argc, char **argv, char error[ERROR_MAX_BYTES])
 {
-    char *words[WORDS_MAX] = {argv[0], (char[]){"--config=" UNIT_CONFIG}};
+    char file[sizeof "--config=" + CONFIG_PATH_MAX_BYTES], *words[WORDS_MAX] = {argv[0]};
 
-    if (!service_unit_owns(config) || argc > WORDS_MAX / 2 || !unit_read())
+    if (!(service_unit_owns(config) || (has_systemd() && is_installed(config->file))) ||
+        argc > WORDS_MAX / 2 - 1 || !unit_read())
         return outcome;
     if (!environment_replace(error))
         return CONFIG_WRONG;
-    int count = options_add(words, 2);
-    char key_option[] = "--key-file=/etc/aurora/keys";
-    if (config->access != ACCESS_OPEN && config->key_file[0] == '\0')
-        words[count++] = key_option;
+    int count = options_add(words, 1);
+    /* The caller names these files itself. Only root can read the keys, so the unit's are used only
+     * if the configuration would otherwise be invalid. */
+    (void)option_remove(words, &count, "--config=");
+    (void)option_remove(words, &count, "--data=");
+    char *keys = option_remove(words, &count, "--key-file=");
+    (void)snprintf(file, sizeof file, "--config=%s", config->file);
+    words[count++] = file;
     for (int i = 1; i < argc; i++)
         words[count++] = argv[i];
     outcome = config_parse(config, count, words, error);
-    if (*unit_next("InaccessiblePaths=", NULL) != '\0' ||
-        *unit_next("SupplementaryGroups=", NULL) != '\0')
-        config_warn(config, "the check ignores the unit's InaccessiblePaths= and "
-                            "SupplementaryGroups=, so the service may see other files");
+    if (keys != NULL && config->key_file[0] == '\0' &&
+        (config->access != ACCESS_OPEN || exposure_lacks_key(config))) {
+        words[count++] = keys;
+        outcome = config_parse(config, count, words, error);
+    }
+    if (*unit_next("InaccessiblePaths=", NULL) != '\0')
+        config_warn(config, "the check ignores the unit's InaccessiblePaths=, so the service may "
+                            "see other files");
     return outcome;
+}
+
+enum config_outcome service_unit_parse(struct node_config *config, char error[ERROR_MAX_BYTES])
+{
+    char *words[WORDS_MAX] = {(char[]){"aurora-node"}, (char[]){"--check=local"},
+                              (char[]){"--config=" UNIT_CONFIG}, (char[]){"--data=" SERVICE_DATA},
+                              (char[]){"--key-file=" UNIT_KEYS}};
+    int count = 5;
+    bool has_unit = has_systemd() && unit_read();
+
+    if (!environment_replace(error))
+        return CONFIG_WRONG;
+    if (has_unit)
+        count = options_add(words, 2);
+    /* As for systemd, "-" lets the directory be missing. */
+    const char *directory = unit_next("WorkingDirectory=", NULL);
+    if (chdir(directory + strspn(directory, "!-")) != 0)
+        (void)!chdir("/");
+    return config_parse(config, count, words, error);
+}
+
+void service_unit_join_groups(void)
+{
+    static gid_t groups[NGROUPS_MAX];
+    char names[PATH_MAX], *rest = names, *name;
+    int count = getgroups(NGROUPS_MAX, groups);
+
+    (void)snprintf(names, sizeof names, "%s %s", unit_next("Group=", NULL),
+                   unit_next("SupplementaryGroups=", NULL));
+    while (count >= 0 && count < NGROUPS_MAX && (name = strsep(&rest, " ")) != NULL) {
+        const struct group *group = getgrnam(name);
+
+        if (group != NULL || isdigit((unsigned char)name[0]))
+            groups[count++] = group != NULL ? group->gr_gid : (gid_t)strtoul(name, NULL, 10);
+    }
+    if (count >= 0)
+        (void)setgroups((size_t)count, groups);
+}
+
+/* If the unit mounts another file or directory at this path, replaces the path by that of the
+ * source, and returns true. Each mount has the form [-]SOURCE:TARGET[:OPTION]. */
+static bool mount_follow(char *path, size_t size)
+{
+    static char list[UNIT_MAX_BYTES];
+    char source[PATH_MAX], *rest = list, *mount;
+
+    (void)snprintf(list, sizeof list, "%s %s", unit_next("BindPaths=", NULL),
+                   unit_next("BindReadOnlyPaths=", NULL));
+    while ((mount = strsep(&rest, " ")) != NULL) {
+        const char *from = strsep(&mount, ":"), *to = strsep(&mount, ":");
+        size_t len = to != NULL ? strlen(to) : 0;
+
+        if (len == 0 || strncmp(path, to, len) != 0 || (path[len] != '\0' && path[len] != '/'))
+            continue;
+        (void)snprintf(source, sizeof source, "%s%s", from + (from[0] == '-'), path + len);
+        (void)snprintf(path, size, "%.*s", (int)size - 1, source);
+        return true;
+    }
+    return false;
 }
 
 const char *service_unit_user(void)
@@ -245,9 +361,7 @@ bool service_unit_resolve(char *path, size_t size, char error[ERROR_MAX_BYTES])
         (void)snprintf(real, sizeof real, "%s/%s", unit_next("WorkingDirectory=", NULL), path);
         (void)snprintf(path, size, "%.*s", (int)size - 1, real);
     }
-    /* A bind mount may bring the file back. */
-    if (realpath(path, real) == NULL || *unit_next("BindPaths=", NULL) != '\0' ||
-        *unit_next("BindReadOnlyPaths=", NULL) != '\0')
+    if (mount_follow(path, size) || realpath(path, real) == NULL)
         return true;
     for (size_t i = 0; i < sizeof hidden / sizeof *hidden; i++) {
         const char *value = unit_next(hidden[i][1], NULL);

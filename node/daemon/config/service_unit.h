@@ -14,6 +14,11 @@ bool service_unit_excuses(struct node_config *, const char *problem);
  * environment and options, followed by `argv`. Otherwise returns `outcome`. */
 enum config_outcome service_unit_apply(struct node_config *, enum config_outcome outcome, int argc,
                                        char **argv, char error[ERROR_MAX_BYTES]);
+/* For --check-service (packaging/preflight): reads exactly the configuration that the service has
+ * at its next start, as if with --check=local. Without a unit, assumes the one that we ship. */
+enum config_outcome service_unit_parse(struct node_config *, char error[ERROR_MAX_BYTES]);
+/* Adds the unit's groups to those of this process. Needs root. */
+void service_unit_join_groups(void);
 /* Returns the unit's user, or NULL if service_unit_apply has found no unit. */
 const char *service_unit_user(void);
 /* Makes a relative path absolute as the service would. Returns false if its sandbox hides it. */

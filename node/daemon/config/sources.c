@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "base/input.h"
-#include "node/daemon/config/options.h"
+#include "node/daemon/config/retired.h"
 
 /* Appends as much as fits, in whole UTF-8 characters, and then "..." if the rest does not. */
 static void text_append(char *out, size_t size, const char *more)
@@ -110,6 +110,14 @@ static bool is_foreign_variable(const char *variable)
            strstr(variable, "_PORT") != NULL || strstr(variable, "_SERVICE_") != NULL;
 }
 
+static bool is_retired_variable(const char *variable)
+{
+    for (const struct retired_setting *row = retired_settings; row->name != NULL; row++)
+        if (strcmp(option_variable(row->name, (char[OPTION_TEXT_BYTES]){0}), variable) == 0)
+            return true;
+    return false;
+}
+
 /* Only warns about a variable that resembles an option, because other programs share the
  * environment and may use any name. */
 void sources_warn_of_mistyped_variables(struct node_config *config)
@@ -120,7 +128,7 @@ void sources_warn_of_mistyped_variables(struct node_config *config)
     for (char **entry = environ; entry != NULL && *entry != NULL; entry++) {
         (void)snprintf(variable, sizeof variable, "%.*s", (int)strcspn(*entry, "="), *entry);
         if (strncmp(variable, OPTION_VARIABLE_PREFIX, prefix_len) != 0 ||
-            is_foreign_variable(variable))
+            is_foreign_variable(variable) || is_retired_variable(variable))
             continue;
         const char *nearest = option_suggest(variable + prefix_len);
         if (nearest != NULL && strcmp(option_variable(nearest, meant), variable) != 0)

@@ -309,9 +309,3 @@ def test_the_command_line_says_how_to_show_one(start):
     (node,) = start("all")
     assert "--api-key" in aurora("peers", "--node", node.url(""), status=3)
     aurora("peers", "--node", node.url(""), AURORA_API_KEY=token_of(node, "read"))
-
-
-def test_a_node_says_when_it_is_open_to_all(cluster):
-    node = cluster.add("n0", ["--http", "0.0.0.0:0"])
-    wait_said(node, "access.open")
-    assert "access.open" not in cluster.add("n1").log()

@@ -62,7 +62,7 @@ def test_maintenance_off_puts_a_restarted_service_back(cluster: Cluster,
 
 
 def test_local_check_fails_for_an_address_that_this_machine_lacks(tmp_path: pathlib.Path) -> None:
-    (tmp_path / "new.conf").write_text("bind = 192.0.2.1:4747\n")
+    (tmp_path / "new.conf").write_text("bind = 192.0.2.1:4747\naccess = open\n")
     assert [ended(NODE, "--config", tmp_path / "new.conf", option, env=environment()).returncode
             for option in ("--check", "--check=local")] == [0, 1]  # fmt: skip
 

@@ -44,7 +44,7 @@ def node_starter(tmp_path):
 
 
 def test_listeners_follow_an_interface_that_appears_late_and_changes(start):
-    node = start("--http", "127.0.0.1,wg0", "--dns", "wg0")
+    node = start("--http", "127.0.0.1,wg0", "--dns", "wg0", "--access", "open")
     aurora("--node", "127.0.0.1:4780", "register", "web-1")
     plug_in("10.9.0.1/24")
     wait_listens("10.9.0.1", 4753)
@@ -85,14 +85,14 @@ def test_literal_http_address_follows_dhcp_unless_it_is_open_or_floating(start, 
 def test_gossip_uses_an_ipv4_address_that_arrives_after_the_ipv6_one(start, bind):
     plug_in("fd00::1/64 nodad")
     wait_until(lambda: "state UP" in run("ip", "link", "show", "wg0"), 10, "the link is up")
-    start("--bind", bind)
+    start("--bind", bind, "--access", "open")
     ip("address add 10.9.0.1/24 dev wg0")
     wait_listens("10.9.0.1", 4747)
 
 
 @pytest.mark.parametrize("option", ["--bind", "--http"])
 def test_missing_required_interface_lets_the_service_manager_retry(option):
-    run(NODE, option, "wg0", status=1)
+    run(NODE, option, "wg0", "--access", "open", status=1)
 
 
 @pytest.mark.parametrize(
@@ -103,6 +103,6 @@ def test_missing_required_interface_lets_the_service_manager_retry(option):
      ("name = ${HOSTNAME}", 0), ('service = web 127.0.0.1:80 id="w1"', 0)],
 )  # fmt: skip
 def test_check_fails_only_for_mistakes_in_the_file(tmp_path, text, status):
-    (tmp_path / "node.conf").write_text(text)
+    (tmp_path / "node.conf").write_text(f"access = open\n{text}" if "bind" in text else text)
     done = ended(NODE, "--check", "--config", tmp_path / "node.conf")
     assert done.returncode == status and (status != 0 or "warning" in done.stderr)

@@ -128,7 +128,7 @@ def test_invalid_arguments_change_nothing(host):
 
 def test_a_change_is_undone_if_the_node_does_not_start(host):
     before = files(host)
-    host.sh("aurora-node --bind 127.0.0.1:0 --http 10.0.0.1:4780 >/dev/null 2>&1 &")
+    host.sh("aurora-node --bind 127.0.0.1:0 --http 10.0.0.1:4780 --access open >log 2>&1 &")
     wait_until(lambda: http_status(host, "10.0.0.1") == "200", 30, "the port is taken")
     assert "has been restored" in host.sh("aurora invite --bind 10.0.0.1", status=3)
     assert files(host) == before and alive(host) == ["host1"]

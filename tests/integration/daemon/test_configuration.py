@@ -24,7 +24,7 @@ def add_interface(name, address):
 
 def advertised(*options, prefix=()):
     """Returns the addresses that `--check` prints, and its warnings."""
-    done = ended(*prefix, NODE, "--check", *options, env=environment())
+    done = ended(*prefix, NODE, "--check", "--access", "open", *options, env=environment())
     assert done.returncode == 0, done.stderr
     (line,) = re.findall(r"^  advertised +([^(\n]+)", done.stdout, re.MULTILINE)
     return line.strip(), done.stderr
@@ -60,10 +60,10 @@ def test_advertise_takes_an_interface_or_a_host_name(tmp_path):
     hosts = tmp_path / "hosts"
     hosts.write_text("198.51.100.7 public.test\n127.0.1.1 debian.test\n2001:db8::7 six.test\n")
     prefix = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', hosts]
-    anywhere = ["--bind", "0.0.0.0", "--advertise"]
+    anywhere = ["--access", "open", "--bind", "0.0.0.0", "--advertise"]
     assert advertised(*anywhere, "eth0")[0] == "192.0.2.1:4747"
     assert advertised(*anywhere, "public.test:9", prefix=prefix)[0] == "198.51.100.7:9"
-    assert "192.0.2.1:7 (UDP" in run(NODE, "--check", "--bind", "eth0:7")
+    assert "192.0.2.1:7 (UDP" in run(NODE, "--check", "--access", "open", "--bind", "eth0:7")
     for name, cause in (("eht0", "not a network interface"), ("debian.test", "only a loopback"),
                         ("eth0-far", "no IP address"), ("six.test", "same family")):
         error = run(*prefix, NODE, *anywhere, name, status=1)

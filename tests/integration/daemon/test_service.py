@@ -157,6 +157,7 @@ def test_port_443_needs_a_right_which_the_unit_gives() -> None:
 
 
 def test_an_address_of_another_machine_is_not_a_port_in_use() -> None:
-    command = [str(NODE), "--bind", f"192.0.2.1:{free_port()}", "--http", "127.0.0.1:0"]
+    command = [str(NODE), "--bind", f"192.0.2.1:{free_port()}", "--http", "127.0.0.1:0",
+               "--access", "open"]  # fmt: skip
     ended = subprocess.run(command, capture_output=True, text=True, timeout=10, check=False)
     assert ended.returncode == 1 and "does not have that address" in ended.stderr

@@ -65,8 +65,9 @@ def test_node_logs_overridden_settings_at_startup_and_at_a_reload(cluster, tmp_p
     ("--http 127.0.0.1,10.9.9.9", True), ("--http 4747 --dns off --stun 4780", True),
 ])  # fmt: skip
 def test_check_agrees_with_the_node_about_addresses(line, can_start):
-    assert starts(*line.split()) == can_start
-    assert check(*line.split()).returncode == (0 if can_start else 1)
+    words = [*line.split(), "--access", "open"]
+    assert starts(*words) == can_start
+    assert check(*words).returncode == (0 if can_start else 1)
 
 
 def test_check_tolerates_only_the_running_nodes_own_ports(cluster, tmp_path):

@@ -195,16 +195,23 @@ def test_the_debian_image_has_a_shell_and_keeps_its_default_port(machine, podman
     podman("build", "--layers=false", "--pull-never", "--network", "host", "--target", "debian",
            "--build-context", f"build={stage}", "-t", f"{IMAGE}:debian",
            "-f", "Containerfile", stage)
+    error = podman("run", "--rm", "--network", "none", f"{IMAGE}:debian", status=2)
+    assert "--access write" in error
     podman("run", "-d", "--name", "shell", "--network", "none", f"{IMAGE}:debian",
-           "--http", "127.0.0.1:8080")
+           "--http", "127.0.0.1:8080", "--access", "open")
     for port in (4780, 8080):
         podman("exec", "shell", "sh", "-c", f"aurora --node :{port} status --wait")
     podman("rm", "--force", "--time", "0", "shell")
 
 
+def test_the_image_starts_only_with_access_settings(podman):
+    error = podman("run", "--rm", "--network", "none", IMAGE, status=2)
+    assert "    AURORA_KEY_FILE=/var/lib/aurora/cluster.key\n    AURORA_ACCESS=write\n" in error
+
+
 def test_the_health_check_fails_until_the_node_has_joined(podman):
     podman("run", "-d", "--name", "waiting", "--network", "none", "-e", "AURORA_SEED=nowhere",
-           "-e", "AURORA_JOIN_WAIT=10m", "-e", "AURORA_HTTP=127.0.0.1", IMAGE)
+           "-e", "AURORA_JOIN_WAIT=10m", "-e", "AURORA_ACCESS=open", IMAGE)
     wait_until(lambda: "starting" in podman("exec", "waiting", "aurora", "status"), 30, "it runs")
     podman("healthcheck", "run", "waiting", status=1)
     podman("rm", "--force", "--time", "0", "waiting")
@@ -245,7 +252,7 @@ def test_compose_starts_protected_nodes_that_survive_being_recreated(machine, po
     assert refused.endswith("401")
     for name in ("aurora-node-1-1", "aurora-node-2-1", "aurora-node-3-1"):
         podman("healthcheck", "run", name)
-    assert not re.search("cluster.open|access.open|keys.exposed|config.warning", compose("logs"))
+    assert not re.search("keys.exposed|config.warning", compose("logs"))
     compose("down")
     compose("up", "-d")
     assert wait_for_three() == before, "the same identities, and the same key"

@@ -153,7 +153,7 @@ def test_an_upgrade_that_does_not_fit_changes_nothing_and_a_purge_empties_mount_
 
 def test_the_service_follows_an_interface_and_logs_with_priorities(host):
     host.install_like_the_packages(has_sandbox=True)
-    (host.folder / "etc/aurora/node.conf").write_text("http = 127.0.0.1, wg0\n")
+    (host.folder / "etc/aurora/node.conf").write_text("http = 127.0.0.1, wg0\naccess = write\n")
     pid = host.service("MainPID")
     host.sh("ip link add wg0 up type bridge; ip address add 10.9.0.1/24 dev wg0")
     host.sh("aurora --node 10.9.0.1:4780 --timeout 30 status --wait")

@@ -34,6 +34,7 @@ AURORA = BUILD / "aurora"
 START_TIMEOUT_S = 15
 # A node's cluster without --cluster. Saved data and mock members are signed for this name.
 DEFAULT_CLUSTER = "aurora"
+LOOPBACK = r"(127\..*|\[?::1]?|localhost|lo)?:?\d*"  # a value of --bind or --http
 
 # Connections (from the `websockets` package) that each test aborts at its end, because closing them
 # properly may take 10 s.
@@ -147,6 +148,20 @@ def names_cluster(options):
     )
 
 
+def is_exposed(options):
+    """Returns true if a node with these options starts only with --access. A configuration file
+    must decide that itself."""
+
+    def leaves_loopback(option):
+        values = [value for name, value in zip(options, options[1:]) if name == option]
+        hosts = [host.strip() for value in values for host in str(value).split(",")]
+        return not all(re.fullmatch(LOOPBACK, host) for host in hosts)
+
+    return not {"--access", "--config"} & set(options) and (
+        leaves_loopback("--http") or (leaves_loopback("--bind") and "--key-file" not in options)
+    )
+
+
 class Node:
     """One aurora-node: its process, folder and addresses."""
 
@@ -183,6 +198,8 @@ class Node:
             command += ["--bind", "127.0.0.1:0"]
         if "--http" not in self.options:
             command += ["--http", "127.0.0.1:0"]
+        if is_exposed(self.options):
+            command += ["--access", "open"]
         for seed in seeds:
             command += ["--seed", seed if isinstance(seed, str) else seed.gossip]
         with open(self.folder / f"{self.name}.log", "ab") as log:

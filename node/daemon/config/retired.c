@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+/* retired.c - the table of options and values that only earlier releases have */
+#include "node/daemon/config/retired.h"
+
+#include <strings.h>
+
+/* See "Retire an option or a value" in docs/internals/recipes.md. */
+static const struct retired_setting table[] = {
+    {NULL, NULL, NULL},
+};
+const struct retired_setting *retired_settings = table;
+
+const struct retired_setting *retired_find(const char *name, const char *value)
+{
+    for (const struct retired_setting *row = retired_settings; row->name != NULL; row++)
+        if (strcasecmp(row->name, name) == 0 &&
+            (row->value == NULL || value == NULL || strcasecmp(row->value, value) == 0))
+            return row;
+    return NULL;
+}
+
+const struct option *retired_or_current(const char *name, struct option *room)
+{
+    const struct retired_setting *row = retired_find(name, NULL);
+
+    if (row == NULL || option_find(name) != NULL)
+        return option_find(name);
+    *room = (struct option){.name = row->name, .value = "VALUE"};
+    return room;
+}
