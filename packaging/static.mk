@@ -13,12 +13,17 @@ CURL_ABSENT = $(shell nm -u "$$($(CC) -print-file-name=libcurl.a)" 2>/dev/null |
 $(STATIC)/aurora: private MORE = -Wl,--wrap=curl_easy_init \
     $(CURL_ABSENT:%=-Wl,--defsym=%=static_curl_absent)
 
+# A node that can only check its configuration, and has less than half the size. The Debian packages
+# run it before they are unpacked (debian/refuse-upgrade).
+CHECKER := $(BUILD)/linked/checker
+$(CHECKER): private MORE = -Wl,--gc-sections,--wrap=daemon_run,--defsym=__wrap_daemon_run=abort
+
 # The linker always warns that glibc may load libraries for name lookups, which packaging/static.c
 # prevents, so show its output only if linking fails.
-LINKED := $(STATIC)/aurora $(BUILD)/linked/aurora-node $(STATIC)/aurora-sim
+LINKED := $(STATIC)/aurora $(BUILD)/linked/aurora-node $(STATIC)/aurora-sim $(CHECKER)
 $(STATIC)/aurora: $(BUILD)/tools/main.o $(call archives,$(USES_tools)) \
     $(BUILD)/packaging/static_curl.o
-$(BUILD)/linked/aurora-node: $(BUILD)/node/main.o $(call archives,$(USES_node))
+$(BUILD)/linked/aurora-node $(CHECKER): $(BUILD)/node/main.o $(call archives,$(USES_node))
 $(STATIC)/aurora-sim: $(BUILD)/sim/main.o $(call archives,$(USES_sim))
 $(LINKED): $(BUILD)/version.o $(BUILD)/packaging/static.o
 	$(call say,LINK)
@@ -38,7 +43,8 @@ $(BUILD)/packaging/static.o: private DEFINES += -DAURORA_NOTICE='"$(STATIC)/NOTI
 # Generates the script that installs Aurora on other machines. It is appended to the node's program,
 # so that they can download it from a node (node/daemon/app/installer.h).
 $(STATIC)/install: packaging/bundle packaging/install packaging/uninstall version.h \
-    packaging/node.conf $(SCRIPTS) $(wildcard monitoring/*-alerts.yml packaging/public/*) \
+    packaging/node.conf packaging/preflight $(SCRIPTS) \
+    $(wildcard monitoring/*-alerts.yml packaging/public/*) \
     $(wildcard packaging/systemd/aurora*) $(BUILD)/linked/aurora-node $(STATIC)/aurora
 	$(Q)packaging/bundle $(firstword $(subst -, ,$(shell $(CC) -dumpmachine))) \
 	    $(BUILD)/linked/aurora-node $(STATIC)/aurora $(STATIC)/NOTICE $(SCRIPTS) > $@.new

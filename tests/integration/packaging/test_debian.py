@@ -2,7 +2,6 @@
 """Installs, upgrades, removes and purges the Debian packages in a minimal system, and checks the
 restrictions of the systemd service."""
 
-import os
 import pathlib
 import re
 import shutil
@@ -12,7 +11,8 @@ import pytest
 from harness import BUILD, aurora, run, wait_until
 from hosts import connected_hosts
 from installations import (STATIC, assert_runs, check_boots, check_key_is_followed,
-                           install_packages, membership, only_long, release_packages)  # fmt: skip
+                           current_packages, install_packages, membership, only_long,
+                           release_packages)  # fmt: skip
 from markdown_links import assert_has_whole_manual
 from public_lab import UP, PublicHost, public_lab
 
@@ -24,14 +24,7 @@ UNIT = "aurora.service"
 
 @pytest.fixture(scope="module")
 def packages():
-    """Builds the packages. Returns {name: file}."""
-    quickly = {"DPKG_DEB_COMPRESSOR_LEVEL": "1", "DEB_BUILD_OPTIONS": "noautodbgsym"}
-    # Another spelling of the build folder would relink the programs while other tests run them.
-    build = os.path.relpath(BUILD, ROOT)
-    # In this user namespace, make runs as an ordinary user who owns the checkout.
-    run("unshare", "--map-user=4321", "--map-group=4321",
-        "make", "-C", ROOT, f"BUILD={build}", "deb", env={**os.environ, **quickly})  # fmt: skip
-    files = {file.name.split("_")[0]: file for file in (BUILD / "deb").glob("*.deb")}
+    files = current_packages()
     return {name: files[name] for name in ("aurora", "aurora-node")}
 
 

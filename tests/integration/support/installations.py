@@ -9,7 +9,7 @@ import shutil
 import pytest
 
 import releases
-from harness import BUILD, run, wait_until
+from harness import BUILD, alone_in, run, wait_until
 from hosts import ROOT
 
 STATIC = BUILD / "static"
@@ -25,13 +25,29 @@ def install_packages(host, files, status=0):
                    status=status)  # fmt: skip
 
 
-def release_installer(folder, release=OLD):
+def current_packages():
+    """Builds the packages, once for all of a run's processes. Returns {name: file}."""
+    quickly = {"DPKG_DEB_COMPRESSOR_LEVEL": "1", "DEB_BUILD_OPTIONS": "noautodbgsym"}
+    # Another spelling of the build folder would relink the programs while other tests run them.
+    build = os.path.relpath(BUILD, ROOT)
+    mark = BUILD / "deb" / os.environ.get("PYTEST_XDIST_TESTRUNUID", f"run-{os.getpid()}")
+    with alone_in(BUILD / "deb-lock"):
+        if not mark.exists():
+            # In this user namespace, make runs as an ordinary user who owns the checkout.
+            run("unshare", "--map-user=4321", "--map-group=4321", "make", "-C", ROOT,
+                f"BUILD={build}", "deb", env={**os.environ, **quickly})  # fmt: skip
+            mark.touch()
+    files = {file.name.split("_")[0]: file for file in (BUILD / "deb").glob("*.deb")}
+    return dict(sorted(files.items()))
+
+
+def release_installer(folder, release=OLD, has_source=False):
     """Returns the old release's own installer, with its dynamically linked programs."""
     programs = [releases.program(release, name=name) for name in ("aurora-node", "aurora")]
     static = folder / "build/static"
     static.mkdir(parents=True)
     archive = folder / "source.tar"
-    paths = [] if LONG else ["packaging", "version.h", "monitoring"]  # the packages need the rest
+    paths = [] if has_source else ["packaging", "version.h", "monitoring"]
     run("git", "-c", "tar.umask=022", "archive", "-o", archive, release.commit, *paths, cwd=ROOT)
     shutil.unpack_archive(archive, folder)
     (static / "NOTICE").write_text("aurora\n")
@@ -46,7 +62,7 @@ def release_installer(folder, release=OLD):
 def release_packages(folder, release=OLD):
     """Packages the old release's node and command with its own debian/ directory. The simulator and
     the manual pages come from this build."""
-    build = release_installer(folder, release).parents[1]
+    build = release_installer(folder, release, has_source=True).parents[1]
     for name in ("aurora-node", "aurora"):
         shutil.copy(releases.program(release, name=name), build)
     for name in ("aurora-sim", "static-packages"):
