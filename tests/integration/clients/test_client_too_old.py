@@ -74,7 +74,7 @@ def test_write_with_wait_is_not_repeated_without_it(server: Any, make: Make) -> 
     refusal = answer('{"error":"wait: unknown query parameter"}', "400 Bad Request")
     behave = scripted_node(lambda request: "?" in request and refusal)
     urls = [server(behave).url for _ in range(2)]
-    assert_too_old(urls[0], make(urls, peer_id="p", protect="secret", wait="all").register)
+    assert_too_old(urls[-1], make(urls, peer_id="p", protect="secret", wait="all").register)
     assert behave.requests == ["POST /v1/peers?wait=all"] * 2
 
 
