@@ -239,7 +239,7 @@ test-systemd: build-extended # needs root
 	    $(addprefix tests/integration/packaging/,test_systemd.py test_debian.py)
 test-wasm: all
 	$(Q)$(IN_BUILD) tests/rust/wasm
-compatibility: all releases # needs root
+compatibility: build-extended # needs root
 	$(Q)$(IN_BUILD) tests/compatibility/run
 release-check: # needs root; STEPS="NAME..."
 	$(Q).ci/release $(STEPS)

@@ -17,7 +17,6 @@ type_of() {
     *.ts) echo 'text/plain; charset=utf-8' ;;
     *.json) echo 'application/json' ;;
     *.svg) echo 'image/svg+xml' ;;
-    *.wasm) echo 'application/wasm' ;;
     *)
         echo "embed.sh: $1: its Content-Type is not known here" >&2
         exit 1

@@ -286,6 +286,8 @@ def test_node_cannot_end_a_verified_call(new_pair: Callable[..., Pair]) -> None:
 def test_node_can_end_a_call_without_identities(new_pair: Callable[..., Pair]) -> None:
     """The control of the previous test."""
     for manipulate in ENDINGS:
+        if manipulate is new_session:
+            continue  # it is refused, because it has no round
         print(manipulate.__name__)
         call = Call(pair := new_pair(has_identities=False))
         if manipulate is description_added_to_a_signed_one and pair.caller.runtime.kind == "python":

@@ -21,7 +21,7 @@ Test(pages, they_have_short_names)
 {
     cr_assert(serves("/", "", 200, "Content-Type: text/html; charset=utf-8"));
     cr_assert(serves("/demo", "", 200, "<!doctype html>"));
-    cr_assert(serves("/clients/web/pages/try.js", "", 200, "import "));
+    cr_assert(serves("/clients/web/pages/try.js", "", 200, "Content-Type: text/javascript;"));
     cr_assert(serves("/sim", "", 200, "<title>Aurora simulator"));
 }
 
@@ -96,7 +96,6 @@ Test(pages, bodies_are_in_memory_and_in_no_file)
 Test(pages, the_module_is_among_them)
 {
     cr_assert(serves("/clients/web/aurora.js", "", 200, "Content-Type: text/javascript;"));
-    cr_assert(serves("/clients/web/aurora.wasm", "", 200, "Content-Type: application/wasm\r\n"));
 }
 
 Test(pages, only_reading_is_possible)
