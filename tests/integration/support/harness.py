@@ -151,10 +151,11 @@ def names_cluster(options):
 def is_exposed(options):
     """Returns true if a node with these options starts only with --access. A configuration file
     must decide that itself."""
+    options = [part for word in options for part in str(word).split("=", 1)]
 
     def leaves_loopback(option):
         values = [value for name, value in zip(options, options[1:]) if name == option]
-        hosts = [host.strip() for value in values for host in str(value).split(",")]
+        hosts = [host.strip() for value in values for host in value.split(",")]
         return not all(re.fullmatch(LOOPBACK, host) for host in hosts)
 
     return not {"--access", "--config"} & set(options) and (
