@@ -20,7 +20,8 @@ from python_stage import Server
 from shape import Offer, either, fields, parts
 
 VECTORS = pathlib.Path(__file__).resolve().parents[1] / "vectors"
-OPTIONS = "--probe-interval 0.2 --suspicion-min 1 --orphan-grace 0.5 --zone hall".split()
+# The overridden zone gives the status a warning.
+OPTIONS = "--probe-interval 0.2 --suspicion-min 1 --orphan-grace 0.5 --zone a --zone hall".split()
 # Extra headers for the lines of REQUESTS that start with one of these words. Lines that start with
 # `token` send the token of the last lease.
 ASKS_WITH = {
