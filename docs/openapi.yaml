@@ -175,6 +175,10 @@ paths:
           in: query
           description: The name of the peers' home node
           schema: {type: string}
+        - name: hidden
+          in: query
+          description: Returns only the peers that visitors do not see, or only the others
+          schema: {type: boolean}
         - name: status
           in: query
           description: Returns only peers with this status, `live` or `orphaned`
@@ -1833,6 +1837,7 @@ components:
         check_pending: &check_pending {type: boolean, description: Present until the health check has its first result}
         replaced: &replaced {type: boolean, description: "Present if the peer went down, and another one has registered at its address and port"}
         static: &static {type: boolean, description: Present if a node's configuration declares the peer}
+        visitor: &visitor {type: boolean, description: Present if a client with a public token has registered the peer}
     HealthReport:
       type: object
       description: A report of the peer's health or maintenance
@@ -1905,6 +1910,7 @@ components:
         check_pending: *check_pending
         replaced: *replaced
         static: *static
+        visitor: *visitor
         reputation_hint:
           allOf: [{$ref: "#/components/schemas/Reputation"}]
           description: Absent until the peer has had a job

@@ -194,6 +194,8 @@ export interface PeerRecord extends Peer {
   check_paused?: boolean;
   /** True for a service that is declared in a node's configuration. */
   static?: boolean;
+  /** True if a client with a public token has registered the peer. */
+  visitor?: boolean;
   /** Who signed the record: the peer itself, or its home node. */
   issued_by: 'self' | 'home';
   /** The number of seconds until the lease expires. */

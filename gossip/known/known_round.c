@@ -22,13 +22,13 @@
 
 /* --- Reading records --- */
 
-/* Returns the service of which the peer is an instance, or an empty span. Peers that have neither a
- * check nor a supervisor come and go with their programs, and further archetypes are tags. */
+/* Returns the service of which the peer is an instance, or an empty span. Further archetypes are
+ * tags. */
 static struct span instance_service(const struct blob *blob, struct record *record)
 {
     bool is_instance =
         statement_read_record(blob_span(blob), record) && record->peer.archetype_count > 0 &&
-        (record->peer.is_supervised || health_is_node_managed(record)) &&
+        record_is_service(record) &&
         !span_equal(record->peer.archetypes[0], span_of_text(KNOWN_CARRIER_ARCHETYPE));
     return is_instance ? record->peer.archetypes[0] : span_of("", 0);
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "gossip/wire/health_data.h"
+#include "gossip/wire/peer_health.h"
 
 const char *permit_word_next(const char *at, size_t *len)
 {
@@ -108,6 +109,8 @@ bool permit_scope_covers(const char *scope, const struct peer_description *peer,
 enum gossip_result permit_check(const struct permit *permit, const struct record *record,
                                 struct span *refused)
 {
+    if (permit->visitor != 0 && record_is_service(record))
+        return RESULT_FORBIDDEN;
     if (permit->scope.len > 0 &&
         !permit_scope_covers((const char *)permit->scope.data, &record->peer, refused))
         return RESULT_FORBIDDEN;

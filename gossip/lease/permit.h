@@ -23,7 +23,8 @@
  *  2. Nobody has a static service's lease token, which stops all writes that need it. A heartbeat
  *     that needs none is refused, or it could move the service and keep it listed. Only an
  *     administrator can report its health. An administrator can also remove it once it has been
- *     taken over, because the node that declared it may never return. */
+ *     taken over, because the node that declared it may never return.
+ *  3. A visitor cannot change an instance of a service, even one without a lease token. */
 enum gossip_result permit_check(const struct permit *, const struct record *, struct span *refused);
 /* The same for a report, including its lease token. */
 enum gossip_result permit_check_report(const struct command *, const struct record *,

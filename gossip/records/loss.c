@@ -20,6 +20,5 @@ bool loss_is_unplanned(const struct record *last, enum peer_down_reason reason,
     if (reason == PEER_DOWN_EXPIRED)
         return last->peer.is_supervised || health_is_failed_check(health.sight) ||
                (health.check == CHECK_PAUSED && health_is_node_managed(last));
-    return (reason == PEER_DOWN_ORPHAN_GRACE || failure != NULL) &&
-           (last->peer.is_supervised || health_is_node_managed(last));
+    return (reason == PEER_DOWN_ORPHAN_GRACE || failure != NULL) && record_is_service(last);
 }

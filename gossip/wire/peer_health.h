@@ -118,6 +118,12 @@ bool health_set_result(struct health *, unsigned result, uint64_t wall_ms);
 bool health_is_same_check(const struct health *, const struct health *);
 /* Returns true if the peer has a check or is a static service, so that a node keeps it listed. */
 bool health_is_node_managed(const struct record *);
+/* Returns true if the peer is an instance of a service. Peers that have neither a check nor a
+ * supervisor come and go with their programs. */
+static inline bool record_is_service(const struct record *record)
+{
+    return record->peer.is_supervised || health_is_node_managed(record);
+}
 struct reputation reputation_of_record(const struct record *);
 enum health_state health_state_of(unsigned sight);
 /* Returns true if the result is that of a failed check, as opposed to failed jobs or a report. */

@@ -166,6 +166,7 @@ struct peer_description {
     /* A failed check renews the lease too. Like the placement, this is neither signed nor compared.
      */
     bool is_permanent;
+    bool is_visitor; /* a client with a public token owns it; neither signed nor compared */
     uint32_t ttl_s;
     /* True if the peer's id is a key ("ed25519:" and 64 hex digits). Such a peer signs its own
      * description, and the fields below are set. */
@@ -194,10 +195,11 @@ enum record_flag { RECORD_WEIGHT_SET = 1, RECORD_SUPERVISED = 2, RECORD_USES_TIC
 /* Encoded as:
  * [4, home, epoch, version, peer_id, [archetype...], address, port, metadata, ttl_s, seq,
  *  registered_at_ms, token_hash | nil, peer_version | nil, peer_signature | nil,
- *  weight, [weight_reason, flags, registered_weight, machine], stamps, seen, true]
+ *  weight, [weight_reason, flags, registered_weight, machine], stamps, seen, true, false]
  *
  * `weight`, the array and `stamps` (reports.h) are left out if they are 0, and `seen` if it is
- * empty (statement_observed). Only a permanent peer has `true`, which stays part of `tail`. */
+ * empty (statement_observed). Only a permanent peer has `true`, and only a visitor's has `false`.
+ * Both stay part of `tail`. */
 struct record {
     uint64_t home;
     uint64_t epoch;
@@ -217,12 +219,17 @@ struct record {
 #define DERIVED_TOKEN_MARK       "addr"
 #define DERIVED_TOKEN_MARK_BYTES 4
 
+static inline bool record_has_derived_token(const struct record *record)
+{
+    return record->has_token && span_equal(span_of(record->token_hash, DERIVED_TOKEN_MARK_BYTES),
+                                           span_of(DERIVED_TOKEN_MARK, DERIVED_TOKEN_MARK_BYTES));
+}
+
 /* Returns true if the client knows a lease token for the record. Otherwise it may be a client of
  * the original service, whose heartbeats revive an expired peer. */
 static inline bool record_has_client_token(const struct record *record)
 {
-    return record->has_token && !span_equal(span_of(record->token_hash, DERIVED_TOKEN_MARK_BYTES),
-                                            span_of(DERIVED_TOKEN_MARK, DERIVED_TOKEN_MARK_BYTES));
+    return record->has_token && !record_has_derived_token(record);
 }
 
 /* Why a peer's record was deleted. Treat unknown numbers, from newer versions, as
@@ -460,8 +467,11 @@ static inline uint8_t statement_place(const uint8_t *statement)
     uint8_t position = statement[STATEMENT_SIGNATURE_BYTES + 2];
     return statement_has_path(statement) ? (uint8_t)(2 + position) : 1;
 }
-/* Returns true if the record's tail has the element that makes its peer permanent. */
-bool statement_tail_is_permanent(const struct record *);
+/* The facts that a record's tail states with a single element each. */
+struct tail_marks {
+    bool is_permanent, is_visitor;
+};
+struct tail_marks statement_tail_marks(const struct record *);
 uint64_t statement_version_of(struct span bytes);
 struct span statement_peer_id_of(struct span bytes);
 /* An operation's position in its home node's log, and the peer that it belongs to. */

@@ -175,9 +175,12 @@ static void put_record(struct wire_writer *writer, const struct record *record)
                      (record->peer.is_supervised ? RECORD_SUPERVISED : 0U) |
                      (record->peer.uses_ticket ? RECORD_USES_TICKET : 0U);
     bool has_management = flags != 0 || record->machine != 0;
-    bool adds_permanent = record->peer.is_permanent && !statement_tail_is_permanent(record);
+    struct tail_marks marks = statement_tail_marks(record);
+    bool adds_permanent = record->peer.is_permanent && !marks.is_permanent;
+    bool adds_visitor =
+        record->peer.is_visitor && !marks.is_visitor && !record_has_derived_token(record);
     wire_put_array(writer, 15U + (record->peer.weight > 0) + (at.origin != 0) + has_management +
-                               record->tail_count + adds_permanent);
+                               record->tail_count + adds_permanent + adds_visitor);
     wire_put_uint(writer, STATEMENT_RECORD);
     wire_put_uint(writer, record->home);
     wire_put_uint(writer, record->epoch);
@@ -212,6 +215,8 @@ static void put_record(struct wire_writer *writer, const struct record *record)
     wire_put_encoded(writer, record->tail);
     if (adds_permanent)
         wire_put_bool(writer, true);
+    if (adds_visitor)
+        wire_put_bool(writer, false);
 }
 
 /* Offset of the body in a struct statement_draft. The space before it is for the signature and the

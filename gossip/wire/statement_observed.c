@@ -3,13 +3,14 @@
  * the peer's health
  *
  * The observation is the only MessagePack bin after the elements that this version knows. There may
- * be elements from newer versions before and after it. So may the `true` of a permanent peer,
+ * be elements from newer versions before and after it. So may the marks (struct tail_marks),
  * because replacing the observation moves it to the end, in older releases too. */
 #include "gossip/wire/cursor.h"
 #include "gossip/wire/statement.h"
 #include "gossip/wire/wire.h"
 
-#define MESSAGEPACK_TRUE 0xc3
+#define MESSAGEPACK_FALSE 0xc2
+#define MESSAGEPACK_TRUE  0xc3
 
 /* Returns the next element, still encoded. If it is a bin, `bin` is its content; otherwise
  * bin->data is NULL. */
@@ -59,13 +60,14 @@ void statement_observe(struct record *record, struct span seen, uint8_t *room, s
     record->tail_count = count;
 }
 
-bool statement_tail_is_permanent(const struct record *record)
+struct tail_marks statement_tail_marks(const struct record *record)
 {
     struct cursor cursor = cursor_of(record->tail);
-    for (uint32_t i = 0; i < record->tail_count; i++) {
-        if (cursor.rest.len > 0 && cursor.rest.data[0] == MESSAGEPACK_TRUE)
-            return true;
+    struct tail_marks marks = {0};
+    for (uint32_t i = 0; i < record->tail_count && cursor.rest.len > 0; i++) {
+        marks.is_permanent |= cursor.rest.data[0] == MESSAGEPACK_TRUE;
+        marks.is_visitor |= cursor.rest.data[0] == MESSAGEPACK_FALSE;
         cursor_skip(&cursor);
     }
-    return false;
+    return marks;
 }

@@ -338,7 +338,10 @@ static bool decode_record(struct span bytes, struct record *record)
     read_placement(&body, &record->peer.placement);
     read_management(&body, record);
     read_tail(&body, &record->tail, &record->tail_count);
-    record->peer.is_permanent = !body.cursor.is_bad && statement_tail_is_permanent(record);
+    struct tail_marks marks = statement_tail_marks(record);
+    record->peer.is_permanent = marks.is_permanent;
+    /* Only visitors get derived lease tokens, so those need no mark. */
+    record->peer.is_visitor = marks.is_visitor || record_has_derived_token(record);
     return body_close(&body);
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/json_scan.h"
 #include "node/connect/connect.h"
+#include "node/registry/api/visitor.h"
 #include "node/registry/peers/registration_body.h"
 
 bool connect_value(struct connect *connect, struct http_exchange *exchange,
@@ -75,7 +76,8 @@ bool connect_read_from(struct connect *connect, struct http_exchange *exchange,
         return true;
     }
     if (peer_id_is_fine(*from))
-        return caller_may_be(api, exchange, caller, *from,
+        return visitor_check_sender(api, exchange, caller, *from) &&
+               caller_may_be(api, exchange, caller, *from,
                              shown.len > 0 ? shown : span_of_text(connect->token));
     api_error(api, exchange, 400, "from: must be a valid peer ID of at most 128 bytes");
     return false;

@@ -20,7 +20,7 @@ enum instance_change failure_change_of(const struct view *view, const struct gos
     }
     if (change == INSTANCE_UNAFFECTED)
         return change;
-    const struct view_peer *peer = view_peer_find(view, record->peer.peer_id);
+    const struct view_peer *peer = view_peer_find_operators(view, record->peer.peer_id);
     if (peer == NULL)
         return change == INSTANCE_FAILED ? INSTANCE_STARTING : INSTANCE_UNAFFECTED;
     struct record before;

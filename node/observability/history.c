@@ -35,13 +35,13 @@ void history_init(struct api *api)
 
 static void sample_put_archetypes(struct history_sample *sample, const struct view *view)
 {
-    const struct view_archetype *most[HISTORY_ARCHETYPES];
-    size_t count = archetype_order_largest(&view->archetypes, most, HISTORY_ARCHETYPES);
+    struct archetype_size most[HISTORY_ARCHETYPES];
+    size_t count = visitor_index_largest(view, most, HISTORY_ARCHETYPES);
 
     for (size_t i = 0; i < count; i++) {
-        memcpy(sample->most[i].archetype, most[i]->name.data, most[i]->name.len);
-        sample->most[i].archetype[most[i]->name.len] = '\0';
-        sample->most[i].peers = (uint32_t)most[i]->peers.count;
+        memcpy(sample->most[i].archetype, most[i].name.data, most[i].name.len);
+        sample->most[i].archetype[most[i].name.len] = '\0';
+        sample->most[i].peers = (uint32_t)most[i].peer_count;
     }
 }
 

@@ -146,8 +146,8 @@ size_t problem_cause_find(const struct api *api, const struct service_row *row,
         return search.cost;
     }
     if (departures_of_service(api->departures, row->name, &last, 1) == 1) {
-        const struct view_peer *peer =
-            view_peer_find(&api->view, statement_peer_id_of(blob_span(last->loss.record)));
+        const struct view_peer *peer = view_peer_find_operators(
+            &api->view, statement_peer_id_of(blob_span(last->loss.record)));
 
         /* An earlier deployment does not explain why a raised number is not met. */
         if ((peer == NULL || !view_peer_has(peer, row->name)) &&

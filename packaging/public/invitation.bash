@@ -46,7 +46,7 @@ invitation_accept() { # HOST SECRETS
     cipher -d <<<"$2" | tar -xz --no-same-owner -C "$STATE" settings turn-secret account.key
     settings_load "$STATE/settings"
     rm "$STATE/settings"
-    host=$1 is_invited=yes publish_peers=yes
+    host=$1 is_invited=yes publish_peers=''
     settings_save
     echo "If a step fails, remove the cause, and continue with \`sudo aurora public up\`."
     set_up

@@ -4,8 +4,8 @@
 # Usage: bash main.bash BIN ACTION [OPTION=VALUE]... -- [ARGUMENT]...
 #
 # tools/commands/public.c parses the command line, and has the help. BIN is the programs' folder.
-# The installer and the Debian package run the further action `upgrade`, and the timer runs
-# `sample`.
+# The installer and the Debian package run the further actions `upgrade` and, once the node has
+# restarted, `upgrade-services`. The timer runs `sample`.
 set -euo pipefail
 shopt -s inherit_errexit
 shopt -u patsub_replacement 2>/dev/null || true
@@ -25,6 +25,7 @@ source "$HERE/address.bash"
 source "$HERE/preflight.bash"
 source "$HERE/host-firewall.bash"
 source "$HERE/node.bash"
+source "$HERE/published.bash"
 source "$HERE/servers.bash"
 source "$HERE/failover.bash"
 source "$HERE/updates.bash"
@@ -45,11 +46,12 @@ print_summary() {
     if [[ $require_token ]]; then
         echo "Every request needs a token; see \`aurora help token\`."
     elif [[ " $can " == *' register '* ]]; then
-        echo "Anybody can now list peers, pose as any service, and take over unprotected ones, as"
-        echo "with the original service. --can narrows the permissions, which are: $can"
+        echo "Anybody can now register peers of any archetype and find each other, as with the"
+        echo "original service. --can narrows the permissions, which are: $can"
     else
         echo "On this host, anybody now has these permissions: $can"
     fi
+    published_print_hidden
     settings_suggest_signalling
     echo "The relay sends at most $relay_limit Mbit/s, or $((relay_limit * 31 * 86400 / 8000)) GB" \
         "a month in the worst case (--relay-limit)."
@@ -91,6 +93,7 @@ set_up() {
     node_start_after edge_start
     token_renew || exit 3
     settings_save_permissions
+    published_convert
     edge_follow_update
     relay_follow_update
     traffic_sample
@@ -129,7 +132,7 @@ renew() {
     try_step address_follow
     settings_load "$CONFIG/settings"
     for step in certificate_apply token_renew firewall_renew failover_renew edge_follow_update \
-        relay_follow_update; do
+        relay_follow_update published_convert; do
         try_step $step
     done
     check_site || status=8
@@ -173,15 +176,16 @@ exec 9>/run/aurora-public.lock
 if ! flock -n 9; then
     warn "waiting for another run of this command"
     # That run may itself be waiting for the dpkg that has started this one.
-    if [[ $action == upgrade ]]; then flock -w 300 9 || exit 3; else flock 9; fi
+    if [[ $action == upgrade* ]]; then flock -w 300 9 || exit 3; else flock 9; fi
 fi
 [[ $action == down ]] || settings_load "$CONFIG/settings"
-[[ $action =~ ^(up|upgrade|join|down)$ || -e $STATE/edge.map && $name ]] ||
+[[ $action =~ ^(up|upgrade|upgrade-services|join|down)$ || -e $STATE/edge.map && $name ]] ||
     fail "this host is not public yet; run: sudo aurora public up NAME --agree-tos"
 settings_take "${options[@]}"
 case $action in
 up) set_up ;;
 upgrade) upgrade ;;
+upgrade-services) published_upgrade ;;
 check) check ;;
 sample) traffic_sample ;;
 renew) renew ;;

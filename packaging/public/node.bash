@@ -26,6 +26,7 @@ node_block() {
         advertise*) ! node_user_sets advertise && { [[ $is_invited ]] || ! node_user_sets bind; } ;;
         *) ! node_user_sets "${line%% *}" ;;
         esac || continue
+        [[ $line != 'service = site '* || ! $publish ]] || line+=" meta.publish=${publish//,/|}"
         echo "$line"
     done
 }

@@ -52,17 +52,19 @@ require_suitable_node() {
 
 # Only peers that were there before the site opened to everybody are known to be private.
 require_no_private_peers() {
-    local peers
-    [[ ! $publish_peers && ! $require_token ]] || return 0
-    [[ ! -e $STATE/token.for || $is_opening ]] || return 0
+    local each names private=()
+    [[ ! $require_token ]] || return 0
+    [[ $is_opening || ! -e $STATE/token.for && ! $is_invited ]] || return 0
     aurora status --wait >/dev/null
-    peers=$(aurora peers --json | jq -r '[.peers[]
-        | select(any(.archetypes[]; IN("stun", "turn")) or .peer_id == "site-" + .address | not)
-        | .peer_id | @json][:5] | join(", ")')
-    [[ ! $peers ]] ||
-        fail "this cluster has private peers, such as $peers, and anybody could read their" \
-            "addresses and metadata. Use another cluster or --require-token, or add" \
-            "--publish-peers, with --can to keep visitors from changing them"
+    names=$(exposed_names)
+    while read -r each; do
+        [[ ! $each ]] || is_published "$each" || private+=("${each@Q}")
+    done <<<"$names"
+    ((${#private[@]} == 0)) ||
+        fail "anybody could read the addresses and metadata of this cluster's peers of" \
+            "${private[*]:0:5}; \`aurora peers --hidden false\` lists them. Use another cluster or" \
+            "--require-token, or name them with --publish, and add --can to keep visitors from" \
+            "changing them"
 }
 
 # Certificate authorities limit failed attempts, so try their route first.

@@ -2,12 +2,14 @@
 # settings.bash - validates and remembers the options of `aurora public up`
 #
 # Values are copied into the files of five programs. So none may contain a character that is special
-# in any of them. Permissions are the exception: they are only ever a command's arguments.
+# in any of them. Permissions are only ever a command's arguments, and published names go only into
+# node.conf, so both may have more.
 
-SETTINGS=(name host origin acme relay_limit agree_tos behind_proxy require_token publish_peers
-    is_invited public_ip)
+SETTINGS=(name host origin acme relay_limit agree_tos behind_proxy require_token publish
+    publish_peers is_invited public_ip)
 name='' host='' origin='' acme=https://acme-v02.api.letsencrypt.org/directory relay_limit=20
-agree_tos='' behind_proxy='' require_token='' publish_peers='' is_invited='' public_ip=''
+agree_tos='' behind_proxy='' require_token='' publish='' is_invited='' public_ip=''
+publish_peers='' # saved by release 1.11.0, until published_convert has run
 can='read register send rooms signalling' saved_can='' # an existing site loads its own
 is_opening='' # this run switches --require-token off
 
@@ -21,7 +23,7 @@ require_name() { # WHAT VALUE
     ((${#2} <= 64)) || fail_usage "$1: $2 is too long; a certificate's name has up to 64 characters"
 }
 
-# A remembered --publish-peers does not cover the peers that were added while tokens were required.
+# A saved publish_peers does not cover the peers that were added while tokens were required.
 settings_take_opening() { # OPTION...
     [[ " $* " == *' no-require-token '* ]] || return 0
     [[ " $* " != *' require-token '* ]] ||
@@ -30,7 +32,8 @@ settings_take_opening() { # OPTION...
 }
 
 settings_take() { # OPTION=VALUE...
-    local each option value new_can='' new_origin='' site='[a-z-]+://[][a-zA-Z0-9.:-]+'
+    local each option value new_can='' new_origin='' new_publish=''
+    local site='[a-z-]+://[][a-zA-Z0-9.:-]+'
     settings_take_opening "${@%%=*}"
     for each; do
         option=${each%%=*} value=${each#*=}
@@ -53,6 +56,11 @@ settings_take() { # OPTION=VALUE...
             [[ ! $value =~ ^register:(turn|stun)(/|$) ]] ||
                 fail_usage "--can: $value would let anybody redirect your visitors' calls"
             new_can+=${new_can:+ }$value can=$new_can
+            ;;
+        publish)
+            require_match --publish "$value" '[^[:space:][:cntrl:]"\\]*' \
+                "names of services, such as web,api-*"
+            new_publish+=${new_publish:+,}$value publish=$new_publish publish_peers=''
             ;;
         acme)
             require_match --acme "$value" 'https://[a-zA-Z0-9.:/_-]+' "an ACME directory's URL"

@@ -56,7 +56,7 @@ static void check_filter(const struct view *view, const struct peer_query *query
     struct view_peer *peer;
 
     while ((peer = peer_order_next(&view->peers, &place)) != NULL) {
-        struct watch_facts *facts = watch_facts_new(peer->record);
+        struct watch_facts *facts = watch_facts_new(peer);
 
         require(facts != NULL);
         require((!watch_filter_excludes(filter, facts) && watch_filter_passes(filter, facts)) ==

@@ -180,6 +180,7 @@ static struct record record_from(const json_t *fields)
         record.machine = record.home;
     }
     record.peer.is_permanent = json_object_get(fields, "is_permanent") != NULL;
+    record.peer.is_visitor = json_object_get(fields, "is_visitor") != NULL;
     record.has_token = token_from(fields, record.token_hash);
     if (record.peer.is_signed)
         bytes_of(fields, "peer_signature", record.peer.peer_signature, SIGN_BYTES);

@@ -57,7 +57,8 @@ def elements(kind, f):
                 f["registered_at_ms"], f["token_hash"], f["peer_version"], f["peer_signature"],
                 *([f["weight"]] if "weight" in f else []),
                 *([[f["text"], 3, 2, f["home"]]] if "text" in f else []),
-                *([True] if f.get("is_permanent") else [])]
+                *([True] if f.get("is_permanent") else []),
+                *([False] if f.get("is_visitor") else [])]
     if kind == "deletion":
         return [number, f["home"], f["epoch"], f["version"], f["peer_id"], f["seq"], f["ttl_s"],
                 f["reason"], f["peer_version"], *(
@@ -173,6 +174,7 @@ def good_statements():
     yield "record_weight", "record", with_(RECORD, weight=1000)
     yield "record_decisions", "record", with_(RECORD, weight=5, text="canary")
     yield "record_permanent", "record", with_(RECORD, weight=5, text="canary", is_permanent=1)
+    yield "record_of_visitor", "record", with_(RECORD, is_visitor=1)
     yield "record_certified_weight", "record", with_(certified(RECORD, DESCRIPTION), weight=1)
     yield "deletion", "deletion", DELETION
     yield "deletion_certified", "deletion", with_(DELETION, peer_id=PEER_ID, reason=2,

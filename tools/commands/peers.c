@@ -137,12 +137,14 @@ const struct command command_peers = {
         "  --serving            only the peers that should get traffic, as in DNS\n"
         "  --health H           healthy, unhealthy, unknown or any; may be repeated\n"
         "  --min-reputation R   only peers with at least this reputation score, from 0 to 1\n"
+        "  --hidden true|false  only the peers that a public site hides from visitors, or the "
+        "others\n"
         "  --limit N            list at most N peers\n"
         "  --cursor C           show the next page, using the cursor from the previous one\n"
         "  --sort FIELD         sort by peer_id, registered_at, or -registered_at (newest first)\n"
         "\n"
         "example: aurora peers --archetype printer --json",
-    .options = "archetype meta exclude health min-reputation limit cursor sort ",
+    .options = "archetype meta exclude health min-reputation hidden limit cursor sort ",
     .flags = "serving ",
     .run = peers_run,
 };

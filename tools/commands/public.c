@@ -9,7 +9,7 @@
 #include "tools/client/mistyped.h"
 #include "tools/setup/program.h"
 
-#define UP_OPTIONS "can origin relay-limit host acme "
+#define UP_OPTIONS "can publish origin relay-limit host acme "
 #define UP_FLAGS   "agree-tos require-token no-require-token publish-peers behind-proxy "
 
 static const struct action {
@@ -64,6 +64,9 @@ static enum exit_status run_public(const struct request *request)
         if (!has_option_name(action->options, request->options[i].name))
             return request_refuse(request, "--%s belongs to `aurora public up`",
                                   request->options[i].name);
+    if (request_option(request, "publish-peers") != NULL)
+        return request_refuse(request, "--publish-peers has been removed; name the archetypes that "
+                                       "visitors may see with --publish NAME,NAME");
     if (request->data != NULL && strcmp(request->data, SERVICE_DATA) != 0)
         return request_refuse(request, "--data: %s is not the directory of the installed service",
                               request->data);
@@ -97,13 +100,15 @@ const struct command command_public = {
         "  --agree-tos      accept the certificate authority's terms of service\n"
         "  --can PERMISSION what visitors may do; may be repeated (`aurora help token`). The\n"
         "                   default is read, register, send, rooms and signalling: anybody can\n"
-        "                   list peers, pose as any service, and take over unprotected ones\n"
+        "                   register, and list or take over the peers that are no services\n"
+        "  --publish NAMES  let visitors see these services on all hosts, as in web,api-*. By\n"
+        "                   default, all are hidden. `up` refuses a cluster with peers that are\n"
+        "                   no services, unless this names their archetypes too\n"
         "  --require-token  refuse requests without an access token\n"
         "  --no-require-token\n"
-        "                   admit them again; needs --publish-peers if the cluster has peers\n"
+        "                   admit them again\n"
         "  --origin ORIGIN  allow only this site's pages; may be repeated (default: all)\n"
         "  --relay-limit N  the most that this host relays, in Mbit/s (default: 20)\n"
-        "  --publish-peers  continue even if the cluster already has peers\n"
         "  --behind-proxy   leave ports 80 and 443 and the certificate to your web server, which\n"
         "                   forwards to 127.0.0.1:4779. There is then no TURN on port 443\n"
         "  --host HOST      this host's own DNS name, if several share NAME; also for `invite`\n"

@@ -83,8 +83,11 @@ char *watch_input_of(const char *peers, bool with_last_seen)
 
     (void)json_scan_elements_begin(&elements, span_of_text(peers));
     fputc('[', out);
-    for (size_t i = 0; json_scan_elements_next(&elements, &peer); i++) {
-        fputs(i > 0 ? ",{" : "{", out);
+    for (size_t count = 0; json_scan_elements_next(&elements, &peer);) {
+        /* The command usually configures a load balancer. */
+        if (json_scan_member(peer, "visitor").len > 0)
+            continue;
+        fputs(count++ > 0 ? ",{" : "{", out);
         input_put_members(out, peer, with_last_seen);
         fputc('}', out);
     }

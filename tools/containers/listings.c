@@ -100,6 +100,7 @@ enum {
     PEER_FIELD_METADATA,
     PEER_FIELD_ADDRESS,
     PEER_FIELD_PORT,
+    PEER_FIELD_VISITOR,
     PEER_FIELDS
 };
 
@@ -108,7 +109,8 @@ enum {
  */
 static void listing_apply_peer(struct container_list *list, struct span peer, bool is_heartbeat_due)
 {
-    static const char *const keys[] = {"peer_id", "health", "metadata", "address", "port", NULL};
+    static const char *const keys[] = {"peer_id", "health",  "metadata", "address",
+                                       "port",    "visitor", NULL};
     static const char *const metadata_keys[] = {"container_id", "revision", LABELS_DYNAMIC_PORT,
                                                 NULL};
     struct span fields[PEER_FIELDS] = {{0}}, metadata[3] = {{0}};
@@ -119,7 +121,7 @@ static void listing_apply_peer(struct container_list *list, struct span peer, bo
     listing_pick(fields[PEER_FIELD_METADATA], metadata_keys, metadata);
     const char *id = listing_text(fields[PEER_FIELD_ID], id_room);
     struct container *container = container_get(list, listing_text(metadata[0], room));
-    if (container == NULL)
+    if (container == NULL || fields[PEER_FIELD_VISITOR].len > 0)
         return;
     bool is_wanted = container->peer_id != NULL && strcmp(container->peer_id, id) == 0;
     if (is_wanted && container->listed_id != NULL)

@@ -96,7 +96,7 @@ static struct container *container_find(const struct routing *routing, const str
 /* A replaced container stays allocated until routing_resolve, because claims point to it. */
 void routing_on_peer(struct routing *routing, const struct view *view, struct span peer_id)
 {
-    const struct view_peer *peer = view_peer_find(view, peer_id);
+    const struct view_peer *peer = view_peer_find_operators(view, peer_id);
     struct container *old = container_find(routing, view, peer_id);
     struct container *new =
         peer != NULL && !peer->is_unlisted ? container_new(view, peer, routing->is_strict) : NULL;

@@ -180,7 +180,7 @@ void model_servers_on_event(struct api *api, const struct gossip_event *event)
     uint64_t id_hash = view_hash(&api->view, record.peer.peer_id);
     struct model_server *server = model_server_find(servers, id_hash);
     const struct view_peer *peer =
-        has_mark ? view_peer_find(&api->view, record.peer.peer_id) : NULL;
+        has_mark ? view_peer_find_operators(&api->view, record.peer.peer_id) : NULL;
     if (peer == NULL || job_peer_server(peer) != PEER_SERVER_MODELS) {
         if (server != NULL && server->forget_ms == 0)
             server->forget_ms = event->mono_ms + MODEL_MEMORY_MS;

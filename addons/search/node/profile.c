@@ -55,6 +55,6 @@ bool profile_read(struct profile *profile, const struct blob *record)
         }
     if (profile->name.len == 0)
         profile->name = peer->peer_id;
-    return !is_unlisted(peer->archetypes, peer->archetype_count) &&
+    return !is_unlisted(peer->archetypes, peer->archetype_count) && !peer->is_visitor &&
            (peer->archetype_count > 0 || profile->about.len > 0 || profile->keywords.len > 0);
 }

@@ -40,7 +40,7 @@ export function peerState({ status, health, maintenance }) {
 
 export function stateCell(peer) {
   const [state, kind] = peerState(peer);
-  const lease = peer.static ? 'static' : peer.permanent && 'permanent';
+  const lease = ['static', 'permanent', 'visitor'].find((mark) => peer[mark]);
   return make('td', { class: kind }, state, ...(lease ? [' ', muted(`(${lease})`)] : []));
 }
 

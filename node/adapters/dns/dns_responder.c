@@ -12,6 +12,7 @@ void dns_responder_init(struct dns_responder *desk, const struct dns_options *op
                         struct bridge_end *bridge)
 {
     view_init(&desk->view, options->tag);
+    desk->view.omits_visitors = true;
     desk->view.expects_takeover = options->expects_takeover;
     desk->ready = options->ready;
     desk->bridge = bridge;

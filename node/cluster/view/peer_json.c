@@ -40,6 +40,12 @@ static void put_weight(struct json_writer *json, const struct peer_description *
         writer_put_number(json, "weight", peer->weight);
 }
 
+static void put_visitor(struct json_writer *json, const struct view_peer *peer)
+{
+    if (peer->is_visitor)
+        writer_put_bool(json, "visitor", true);
+}
+
 static void put_decisions(const struct view *view, struct json_writer *json,
                           const struct record *record)
 {
@@ -103,6 +109,7 @@ void peer_json_put_health(const struct view *view, struct json_writer *json,
     statement_record_of(peer->record, &record);
     (void)health_read(&record, &health);
     put_weight(json, &record.peer);
+    put_visitor(json, peer);
     put_health_fields(json, view_peer_is_unattended(view, peer), &health);
 }
 
@@ -119,6 +126,7 @@ static void put_rest(const struct view *view, struct json_writer *json,
     put_decisions(view, json, &record);
     if (record.peer.is_permanent)
         writer_put_bool(json, "permanent", true);
+    put_visitor(json, peer);
     writer_put_text(json, "home", view_node_name(view, view_home_of(view, peer)->tag, room));
     put_health_fields(json, view_peer_is_unattended(view, peer), &health);
     if (health.reputation.jobs > 0)

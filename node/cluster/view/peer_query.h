@@ -12,6 +12,13 @@
 
 enum peer_sort { SORT_PEER_ID = 0, SORT_OLDEST, SORT_NEWEST };
 
+/* Whom a query is for, which decides the peers that it can match. */
+enum peer_audience {
+    AUDIENCE_TRAFFIC = 0, /* whatever sends the operator's traffic: no visitors' peers */
+    AUDIENCE_OPERATOR,    /* all peers */
+    AUDIENCE_VISITOR,     /* neither hidden peers (published.h) nor those of reserved_id.h */
+};
+
 struct peer_query_meta {
     struct span key, value;
 };
@@ -35,7 +42,9 @@ struct peer_query {
     unsigned status;     /* bit mask: 1 accepts live peers, 2 orphaned ones; 0 accepts all */
     unsigned health;     /* bit mask of accepted states (1 << enum health_state), or 0 for any */
     bool is_serving;     /* only peers that should get traffic; applied by lists/serving.h */
-    bool hides_reserved; /* for visitors: skip the peers of reserved_id.h */
+    unsigned hidden;     /* bit mask: 1 accepts shown peers, 2 hidden ones; 0 accepts all */
+    bool omits_site;     /* skip a public site's own servers (published.h) */
+    enum peer_audience audience;
     size_t limit;
     enum peer_sort sort;
     bool has_cursor;    /* return only peers after the cursor */

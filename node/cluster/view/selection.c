@@ -4,6 +4,7 @@
 
 #include "base/ascii.h"
 #include "base/json_scan.h"
+#include "base/prng.h"
 #include "node/cluster/view/own_archetypes.h"
 #include "node/cluster/view/peer_words.h"
 #include "node/system/reserved_id.h"
@@ -101,59 +102,101 @@ static bool peer_has_health(const struct peer_query *query, const struct view_pe
            reputation_score(&health.reputation) >= query->min_score;
 }
 
+bool selection_audience_sees(enum peer_audience audience, bool is_visitor, bool is_hidden,
+                             struct span id)
+{
+    return audience == AUDIENCE_VISITOR ? !is_hidden && !reserved_id_matches(id)
+                                        : audience == AUDIENCE_OPERATOR || !is_visitor;
+}
+
+static bool peer_is_for_audience(const struct peer_query *query, const struct view_peer *peer)
+{
+    /* Only a visitor's query needs the ID, which costs a cache miss. */
+    struct span id = query->audience == AUDIENCE_VISITOR ? view_peer_id(peer) : span_of("", 0);
+
+    return selection_audience_sees(query->audience, peer->is_visitor, peer->is_hidden, id) &&
+           (query->hidden == 0 || (query->hidden >> peer->is_hidden & 1) != 0) &&
+           !(query->omits_site && peer->is_hidden && published_is_site_server(peer));
+}
+
 static bool query_takes(const struct peer_query *query, const struct view_peer *peer,
                         struct span walked)
 {
     return !(query->exclude_count > 0 &&
              selection_text_is_in(query->excludes, query->exclude_count, view_peer_id(peer))) &&
            (query->archetype_count > 0 || !peer->is_unlisted) &&
-           !(query->hides_reserved && reserved_id_matches(view_peer_id(peer))) &&
-           peer_has_archetypes(query, peer, walked) && peer_has_health(query, peer) &&
-           peer_has_address(query, peer) && peer_has_meta(query, peer) &&
-           peer_has_words(peer, query->words, query->word_count);
+           peer_is_for_audience(query, peer) && peer_has_archetypes(query, peer, walked) &&
+           peer_has_health(query, peer) && peer_has_address(query, peer) &&
+           peer_has_meta(query, peer) && peer_has_words(peer, query->words, query->word_count);
 }
 
 /* --- Iterating --- */
 
-/* Returns the smallest index that contains all matches: either the index of one of the query's
- * archetypes, which is stored in *walked, or the index of all peers, with *walked empty. Returns
- * NULL if one of the archetypes does not exist. */
-static const struct peer_order *selection_order(const struct view *view,
-                                                const struct peer_query *query, struct span *walked)
+size_t selection_candidate_count(const struct selection *selection)
 {
-    const struct peer_order *shortest = &view->peers;
-
-    *walked = span_of(NULL, 0);
-    for (size_t i = 0; i < query->archetype_count; i++) {
-        const struct view_archetype *archetype = view_archetype_find(view, query->archetypes[i]);
-
-        if (archetype == NULL)
-            return NULL;
-        if (walked->len > 0 && archetype->peers.count >= shortest->count)
-            continue;
-        shortest = &archetype->peers;
-        *walked = archetype->name;
-    }
-    return shortest;
+    return (selection->orders[0] != NULL ? selection->orders[0]->count : 0) +
+           (selection->orders[1] != NULL ? selection->orders[1]->count : 0);
 }
 
+static struct selection selection_of_archetype(const struct view *view,
+                                               const struct peer_query *query, struct span name)
+{
+    struct selection selection = {.view = view, .query = query};
+    const struct view_archetype *found[] = {
+        view_archetype_find(view, name),
+        query->audience != AUDIENCE_TRAFFIC ? visitor_index_find(view, name) : NULL};
+
+    if (found[0] != NULL && query->audience == AUDIENCE_VISITOR && found[0]->shown.count == 0)
+        found[0] = NULL;
+    for (size_t i = 0, count = 0; i < 2; i++)
+        if (found[i] != NULL) {
+            selection.orders[count++] = &found[i]->peers;
+            selection.walked = found[i]->name;
+        }
+    return selection;
+}
+
+/* Uses the query's smallest archetype, or else the index of all peers. */
 void selection_begin(struct selection *selection, const struct view *view,
                      const struct peer_query *query, struct span after)
 {
-    *selection = (struct selection){.view = view, .query = query};
-    selection->order = selection_order(view, query, &selection->walked);
-    if (selection->order != NULL)
-        selection->place = peer_order_after(selection->order, after);
-}
+    *selection = (struct selection){.view = view, .query = query, .orders = {&view->peers}};
+    for (size_t i = 0; i < query->archetype_count; i++) {
+        struct selection other = selection_of_archetype(view, query, query->archetypes[i]);
 
-size_t selection_candidate_count(const struct selection *selection)
-{
-    return selection->order == NULL ? 0 : selection->order->count;
+        if (i == 0 || selection_candidate_count(&other) < selection_candidate_count(selection))
+            *selection = other;
+    }
+    for (size_t i = 0; i < 2 && selection->orders[i] != NULL; i++)
+        selection->places[i] = peer_order_after(selection->orders[i], after);
 }
 
 struct view_peer *selection_next(struct selection *selection)
 {
-    return selection->order == NULL ? NULL : peer_order_next(selection->order, &selection->place);
+    if (selection->orders[1] == NULL)
+        return selection->orders[0] == NULL
+                   ? NULL
+                   : peer_order_next(selection->orders[0], &selection->places[0]);
+    struct peer_order_place places[2] = {selection->places[0], selection->places[1]};
+    struct view_peer *peers[2] = {peer_order_next(selection->orders[0], &places[0]),
+                                  peer_order_next(selection->orders[1], &places[1])};
+    size_t first =
+        peers[0] == NULL ||
+        (peers[1] != NULL && span_compare(view_peer_id(peers[1]), view_peer_id(peers[0])) < 0);
+
+    selection->places[first] = places[first];
+    return peers[first];
+}
+
+/* Chooses an index by its number of blocks, so that every block is equally likely. */
+struct view_peer *selection_probe(const struct selection *selection, struct prng *prng)
+{
+    const struct peer_order *const *orders = selection->orders;
+    bool is_second = orders[1] != NULL &&
+                     prng_below(prng, (uint32_t)(orders[0]->block_count + orders[1]->block_count)) <
+                         orders[1]->block_count;
+
+    return peer_order_probe(orders[is_second], prng);
 }
 
 static bool peer_is_at(const struct view *view, const struct view_peer *peer, struct span home)

@@ -142,7 +142,7 @@ bool service_health_has_failures(const struct view *view)
 bool service_health_take_spare(struct view *view, const struct record *record)
 {
     struct view_archetype *service = view_archetype_find(view, record->peer.archetypes[0]);
-    const struct view_peer *peer = view_peer_find(view, record->peer.peer_id);
+    const struct view_peer *peer = view_peer_find_operators(view, record->peer.peer_id);
 
     /* The last peer has no replacement, whatever has arrived earlier. */
     if (service == NULL || service->spares == 0 || service->peers.count == 1 || peer == NULL ||

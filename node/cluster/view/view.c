@@ -10,6 +10,7 @@
 #include "crypto/hash.h"
 #include "crypto/key.h"
 #include "gossip/records/view_digest.h"
+#include "gossip/wire/peer_health.h"
 #include "node/cluster/view/fragment.h"
 #include "node/cluster/view/health.h"
 #include "node/cluster/view/own_archetypes.h"
@@ -134,6 +135,7 @@ static struct view_archetype *archetype_open(struct view *view, struct span name
     archetype->peers.cells = &view->cells;
     view_names_add_archetype(view, archetype);
     table_add(&view->by_archetype, hash, archetype);
+    visitor_index_on_archetype(view, name, 1);
     return archetype;
 }
 
@@ -142,7 +144,7 @@ struct counted_as {
     struct view_home *home;
     struct peer_classes classes;
     unsigned category;
-    bool is_derived, is_tag;
+    bool is_derived, is_tag, is_service, is_shown;
 };
 
 static void archetype_leave(struct view *view, struct span name, uint32_t reference,
@@ -157,10 +159,13 @@ static void archetype_leave(struct view *view, struct span name, uint32_t refere
         peer_order_remove(archetype->instances, reference);
     service_health_count(view, archetype, as.home, as.classes, -1);
     archetype->categories[as.is_derived][as.category]--;
+    archetype->service_count -= as.is_service;
+    public_share_change(&archetype->shown, digest, -as.is_shown);
     archetype_changed(view, archetype);
     if (archetype->peers.count > 0)
         return;
     view_names_remove_archetype(view, name);
+    visitor_index_on_archetype(view, name, -1);
     table_remove(&view->by_archetype, archetype->hash, archetype);
     LIST_REMOVE(archetype, same_part);
     peer_order_free(&archetype->peers);
@@ -185,6 +190,8 @@ static void archetype_join(struct view *view, struct span name, uint32_t referen
     order_add(view, &archetype->peers, reference);
     service_health_count(view, archetype, as.home, as.classes, 1);
     archetype->categories[as.is_derived][as.category]++;
+    archetype->service_count += as.is_service;
+    public_share_change(&archetype->shown, digest, as.is_shown);
     archetype_changed(view, archetype);
 }
 
@@ -236,30 +243,26 @@ bool view_is_home_of(const struct view *view, struct span peer_id)
     return peer != NULL && view_home_of(view, peer)->tag == view->own_tag;
 }
 
-/* Returns true if the archetype at `index` also occurs earlier in the list. This node refuses such
- * duplicates, but records from other nodes may contain them. */
-static bool archetype_is_repeated(const struct peer_description *peer, size_t index)
-{
-    for (size_t i = 0; i < index; i++)
-        if (span_equal(peer->archetypes[i], peer->archetypes[index]))
-            return true;
-    return false;
-}
-
 static void record_digest(const struct record *record, uint64_t out[2])
 {
     view_digest_of(record->home, record->epoch, record->version, record->peer.peer_id, out);
 }
 
 static void archetypes_change(struct view *view, const struct record *record, uint32_t reference,
-                              void (*change)(struct view *, struct span name, uint32_t reference,
-                                             struct counted_as, const uint64_t digest[2]),
-                              const uint64_t digest[2])
+                              int change, const uint64_t digest[2])
 {
     const struct peer_description *peer = &record->peer;
-    struct view_home *home = view_home_of(view, cells_at(&view->cells, reference));
-    struct counted_as as = {.home = home,
+    const struct view_peer *listed = cells_at(&view->cells, reference);
+
+    public_share_change(&view->published.shown, digest, listed->is_hidden ? 0 : change);
+    if (listed->is_visitor) {
+        visitor_index_change(view, peer, reference, change, digest);
+        return;
+    }
+    struct counted_as as = {.home = view_home_of(view, listed),
                             .classes = service_health_classes_of(record),
+                            .is_service = record_is_service(record),
+                            .is_shown = !listed->is_hidden,
                             .category = view->category_of != NULL ? view->category_of(record) : 0};
     size_t own_count = own_archetypes_count(record);
 
@@ -267,8 +270,10 @@ static void archetypes_change(struct view *view, const struct record *record, ui
         as.is_derived = i >= own_count;
         as.is_tag = i > 0;
         if (!archetype_is_repeated(peer, i))
-            change(view, peer->archetypes[i], reference, as, digest);
+            (change > 0 ? archetype_join : archetype_leave)(view, peer->archetypes[i], reference,
+                                                            as, digest);
     }
+    view->published.is_stale |= published_is_declared_by(record);
 }
 
 static void peer_remove(struct view *view, uint64_t hash, uint32_t reference)
@@ -281,7 +286,7 @@ static void peer_remove(struct view *view, uint64_t hash, uint32_t reference)
 
     assert(home->peer_count > 0);
     record_digest(&record, digest);
-    archetypes_change(view, &record, reference, archetype_leave, digest);
+    archetypes_change(view, &record, reference, -1, digest);
     if (peer->is_remembered) {
         view_digest_subtract(view->remembered, digest);
         view->remembered_count--;
@@ -311,7 +316,10 @@ static int64_t lease_heartbeat_before(int64_t expires_ms, uint32_t ttl_s, int64_
     return heartbeat_ms < now_ms ? heartbeat_ms : now_ms;
 }
 
-static_assert(RECORDS_MAX <= VIEW_SLOT_MAX(VIEW_LEASE_BITS), "view_peer.lease is wide enough");
+static_assert(2 * RECORDS_PER_HOME_MAX <= VIEW_SLOT_MAX(VIEW_LEASE_BITS),
+              "view_peer.lease is wide enough for the core's leases and the remembered ones");
+static_assert(MEMBERS_MAX * LOGS_PER_HOME_KEPT <= VIEW_SLOT_MAX(VIEW_HOME_BITS),
+              "view_peer.home is wide enough");
 
 static struct view_lease *view_lease_open(struct view *view, struct view_peer *peer)
 {
@@ -337,6 +345,8 @@ static void peer_add(struct view *view, uint64_t hash, const struct gossip_event
     peer->home = home->reference & VIEW_SLOT_MAX(VIEW_HOME_BITS);
     peer->is_remembered = is_remembered;
     peer->is_unlisted = is_unlisted(record->peer.archetypes, record->peer.archetype_count);
+    peer->is_visitor = record->peer.is_visitor;
+    peer->is_hidden = published_hides(view, record);
     struct health health;
     (void)health_read(record, &health);
     peer->is_unhealthy = health_overall(&health) == HEALTH_UNHEALTHY;
@@ -359,7 +369,7 @@ static void peer_add(struct view *view, uint64_t hash, const struct gossip_event
     refs_add(&view->by_id, hash, reference);
     view_names_add_peer(view, record->peer.peer_id);
     order_add(view, &view->peers, reference);
-    archetypes_change(view, record, reference, archetype_join, digest);
+    archetypes_change(view, record, reference, 1, digest);
 }
 
 /* Updates the digest of all visible peers. The gossip core's digest does not cover peers that this
@@ -393,6 +403,7 @@ void view_remember(struct view *view, const struct remembered_peer *peer)
     view->remembered_count++;
     view_digest_add(view->remembered, peer->digest);
     view_digest_add(view->digest, peer->digest);
+    published_update(view);
 }
 
 /* When a partition heals, a node's new records can arrive before the news that it is alive. A peer
@@ -418,9 +429,10 @@ void view_apply_peer(struct view *view, const struct gossip_event *event,
     uint32_t known = view_peer_reference(view, hash, record->peer.peer_id);
     if (known != 0)
         peer_remove(view, hash, known);
-    if (event->kind != GOSSIP_EVENT_PEER_DOWN)
+    if (event->kind != GOSSIP_EVENT_PEER_DOWN && !(view->omits_visitors && record->peer.is_visitor))
         peer_add(view, hash, event, record, false, event->peer.digest);
     digest_follow(view, event->peer.view_digest);
+    published_update(view);
 }
 
 static void on_peer(struct view *view, const struct gossip_event *event)
@@ -518,6 +530,8 @@ void view_free(struct view *view)
         first = (struct peer_order_place){0, 0};
     }
     service_health_free(view);
+    visitor_index_free(&view->visitors);
+    published_free(&view->published);
     view_names_free(view);
     view_members_free(view);
     peer_order_free(&view->peers);

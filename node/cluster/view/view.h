@@ -25,7 +25,9 @@
 #include "node/cluster/view/limits.h"
 #include "node/cluster/view/mixture.h"
 #include "node/cluster/view/peer_order.h"
+#include "node/cluster/view/published.h"
 #include "node/cluster/view/service_health.h"
+#include "node/cluster/view/visitor_index.h"
 
 struct view_member;
 
@@ -56,6 +58,8 @@ struct view_archetype {
     uint32_t place;     /* index in view.archetypes, or 0 */
     uint64_t digest[2]; /* digest of the archetype's peers, see gossip/records/view_digest.h */
     struct peer_order peers;
+    uint32_t service_count;        /* number of peers that are instances of a service */
+    struct public_share shown;     /* the peers that visitors see */
     uint32_t counts[PEER_CLASSES]; /* number of peers by health */
     uint32_t spares;               /* number of failing peers whose replacement has arrived */
     /* Number of peers by view.category_of. The first index is true for those that have this
@@ -84,8 +88,8 @@ struct view_lease {
 };
 
 /* Widths of the slot numbers in struct view_peer. */
-#define VIEW_HOME_BITS      19
-#define VIEW_LEASE_BITS     21
+#define VIEW_HOME_BITS      18
+#define VIEW_LEASE_BITS     20
 #define VIEW_FRAGMENT_BITS  19
 #define VIEW_SLOT_MAX(bits) ((UINT32_C(1) << (bits)) - 1)
 
@@ -99,6 +103,8 @@ struct view_peer {
     uint64_t lease : VIEW_LEASE_BITS;
     uint64_t fragment : VIEW_FRAGMENT_BITS; /* slot number of the cached JSON, or 0 (fragment.h) */
     uint64_t is_unlisted : 1;
+    uint64_t is_visitor : 1;   /* it is in view.visitors, and in none of the other archetypes */
+    uint64_t is_hidden : 1;    /* from visitors (published.h) */
     uint64_t is_unhealthy : 1; /* the peer's health check or its last jobs have failed (health.h) */
     uint64_t is_pending : 1;   /* the peer's health check has no result yet */
     uint64_t is_unconfirmed : 1; /* its check is CHECK_PAUSED */
@@ -141,6 +147,7 @@ struct view {
     uint8_t hash_key[16];
     uint64_t own_tag;
     bool expects_takeover;     /* nodes take over the checks of one that dies (choice.c) */
+    bool omits_visitors;       /* the view has none of their peers; set it while it is empty */
     struct cells cells;        /* pool of struct view_peer */
     struct cells leases;       /* pool of struct view_lease */
     struct cells home_cells;   /* pool of struct view_home */
@@ -174,6 +181,8 @@ struct view {
     /* All archetypes that clients may see. Used to find the largest. */
     struct archetype_order archetypes;
     struct service_health services;
+    struct visitor_index visitors;
+    struct published published;
     /* Lets an add-on have the peers of each archetype counted by category. Set it while the view is
      * empty. If it is NULL, all peers are in category 0. */
     unsigned (*category_of)(const struct record *);
@@ -229,10 +238,18 @@ char *view_digest_text(const struct view *, char out[VIEW_DIGEST_SIZE]);
 
 /* Returns the peer with this id, or NULL if the view has no such peer. */
 struct view_peer *view_peer_find(const struct view *, struct span peer_id);
+/* Like view_peer_find, but ignores a visitor's peer. */
+static inline struct view_peer *view_peer_find_operators(const struct view *view, struct span id)
+{
+    struct view_peer *peer = view_peer_find(view, id);
+
+    return peer != NULL && !peer->is_visitor ? peer : NULL;
+}
 /* Returns true if the peer is visible and this node holds its lease. */
 bool view_is_home_of(const struct view *, struct span peer_id);
 /* Returns true if the peer is visible and comes from a node's configuration. */
 bool view_is_static_service(const struct view *, struct span peer_id);
+/* This and view_archetype_next ignore visitors' peers (visitor_index.h). */
 struct view_archetype *view_archetype_find(const struct view *, struct span name);
 /* Returns the next archetype that clients may see, in no particular order, or NULL at the end.
  * Start with *at = 0. */
@@ -248,6 +265,15 @@ struct view_home *view_home_find(const struct view *, uint64_t tag, uint64_t epo
 /* Finds a member by its name, its tag (16 hexadecimal digits) or its id (64 hexadecimal digits). If
  * several members have this name, prefers one that is alive. */
 struct view_member *view_member_named(const struct view *, struct span name);
+/* Returns true if the archetype at `index` also occurs earlier in the list. This node refuses such
+ * duplicates, but records from other nodes may contain them. */
+static inline bool archetype_is_repeated(const struct peer_description *peer, size_t index)
+{
+    for (size_t i = 0; i < index; i++)
+        if (span_equal(peer->archetypes[i], peer->archetypes[index]))
+            return true;
+    return false;
+}
 bool view_peer_has(const struct view_peer *, struct span archetype);
 enum mixture_kind view_mixture(const struct view *);
 /* Returns a running node that is too old to be a member, or NULL. */

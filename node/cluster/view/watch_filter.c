@@ -6,16 +6,15 @@
 
 #include "base/mem.h"
 #include "node/cluster/view/selection.h"
-#include "node/system/reserved_id.h"
-#include "node/system/unlisted.h"
 
 /* --- Data of a record --- */
 
-struct watch_facts *watch_facts_new(struct blob *record)
+struct watch_facts *watch_facts_new(const struct view_peer *peer)
 {
+    struct blob *record = peer->record;
     struct record read;
 
-    if (record == NULL || !statement_read_record(blob_span(record), &read))
+    if (!statement_read_record(blob_span(record), &read))
         return NULL;
     size_t bytes = read.peer.archetype_count * sizeof read.peer.archetypes[0];
     struct watch_facts *facts = mem_alloc(sizeof *facts + bytes);
@@ -27,7 +26,9 @@ struct watch_facts *watch_facts_new(struct blob *record)
     facts->score = reputation_score(&reputation);
     facts->archetype_count = read.peer.archetype_count;
     memcpy(facts->archetypes, read.peer.archetypes, bytes);
-    facts->is_unlisted = is_unlisted(facts->archetypes, facts->archetype_count);
+    facts->is_unlisted = peer->is_unlisted;
+    facts->is_visitor = peer->is_visitor;
+    facts->is_hidden = peer->is_hidden;
     return facts;
 }
 
@@ -53,8 +54,9 @@ bool watch_is_restamped(const struct blob *before, const struct blob *after)
     statement_record_of(before, &a);
     statement_record_of(after, &b);
     return a.home == b.home && a.epoch == b.epoch && a.registered_at_ms == b.registered_at_ms &&
-           a.has_token == b.has_token && peer_description_is_same(&a.peer, &b.peer) &&
-           a.peer.weight == b.peer.weight && span_equal(a.weight_reason, b.weight_reason) &&
+           a.peer.is_visitor == b.peer.is_visitor && a.has_token == b.has_token &&
+           peer_description_is_same(&a.peer, &b.peer) && a.peer.weight == b.peer.weight &&
+           span_equal(a.weight_reason, b.weight_reason) &&
            span_equal(statement_observed(&a), statement_observed(&b));
 }
 
@@ -103,8 +105,8 @@ static uint64_t conditions_hash(const struct peer_query *query,
         conditions_hash_add(&hash, 4, span_of(&query->health, sizeof query->health), key);
     if (query->min_score != 0)
         conditions_hash_add(&hash, 5, span_of(&query->min_score, sizeof query->min_score), key);
-    if (query->hides_reserved)
-        conditions_hash_add(&hash, 6, span_of("", 0), key);
+    if (query->audience != AUDIENCE_OPERATOR)
+        conditions_hash_add(&hash, 6, span_of(&query->audience, sizeof query->audience), key);
     return hash;
 }
 
@@ -115,7 +117,8 @@ struct watch_filter *watch_filter_new(const struct peer_query *query,
                    facts_bytes(query->excludes, query->exclude_count);
 
     if (query->archetype_count + query->exclude_count + query->meta_count == 0 &&
-        query->health == 0 && query->min_score == 0 && !query->is_serving && !query->hides_reserved)
+        query->health == 0 && query->min_score == 0 && !query->is_serving &&
+        query->audience == AUDIENCE_OPERATOR)
         return NULL;
     for (size_t i = 0; i < query->meta_count; i++)
         bytes += query->meta[i].key.len + query->meta[i].value.len;
@@ -146,7 +149,8 @@ bool watch_filter_passes(const struct watch_filter *filter, const struct watch_f
     if (filter == NULL)
         return true;
     const struct peer_query *query = &filter->query;
-    if (query->hides_reserved && reserved_id_matches(facts->peer_id))
+    if (!selection_audience_sees(query->audience, facts->is_visitor, facts->is_hidden,
+                                 facts->peer_id))
         return false;
     if (query->health != 0 && (query->health >> facts->health & 1) == 0)
         return false;

@@ -7,6 +7,8 @@
 #include "node/cluster/view/health.h"
 #include "node/cluster/view/peer_query.h"
 
+struct view_peer;
+
 /* The parts of a peer's record that filters check. This is a copy, because a stored change may
  * outlive its peer. */
 struct watch_facts {
@@ -14,13 +16,13 @@ struct watch_facts {
     struct span peer_id, metadata;
     enum health_state health;
     unsigned score; /* how well the peer's recent jobs went (reputation_score) */
-    bool is_unlisted;
+    bool is_unlisted, is_visitor, is_hidden;
     size_t archetype_count;
     struct span archetypes[];
 };
 
 /* Parses a peer's record. Returns NULL if it is invalid. */
-struct watch_facts *watch_facts_new(struct blob *record);
+struct watch_facts *watch_facts_new(const struct view_peer *);
 void watch_facts_free(struct watch_facts *); /* does nothing for NULL */
 size_t watch_facts_bytes(const struct watch_facts *);
 /* Returns true if the records differ only in their stamps, as after a repeated write. */

@@ -115,6 +115,8 @@ static bool departure_has_archetype(const struct departure *departure, struct sp
         NULL)
         return false;
     statement_record_of(departure->loss.record, &record);
+    if (record.peer.is_visitor)
+        return false;
     /* `aurora serve --http` of 1.3.0 did not mark the names of models, which follow the others. */
     bool is_unmarked = json_scan_member(record.peer.metadata, "http").len > 0 &&
                        json_scan_member(record.peer.metadata, "model_server").len == 0;
@@ -132,7 +134,7 @@ bool departures_have_archetype(const struct departures *departures, const struct
     for (size_t i = 0; i <= DEPARTURE_LOST; i++)
         TAILQ_FOREACH(departure, &departures->lists[i].all, in_list)
             if (departure_has_archetype(departure, name)) {
-                const struct view_peer *peer = view_peer_find(view, id_of(departure));
+                const struct view_peer *peer = view_peer_find_operators(view, id_of(departure));
 
                 if (peer == NULL || !view_peer_has(peer, name))
                     return true;
@@ -535,6 +537,11 @@ struct departure *departures_add(struct departures *departures, const struct vie
     rated_save(departures);
     statement_record_of(event->peer.record, &record);
     if (is_unlisted(record.peer.archetypes, record.peer.archetype_count))
+        return NULL;
+    /* A visitor that has used the ID of a lost peer must not end that loss. */
+    const struct departure *previous =
+        record.peer.is_visitor ? departures_find(departures, record.peer.peer_id) : NULL;
+    if (previous != NULL && departure_open_losses(previous) != 0)
         return NULL;
     struct departure *departure = departure_new(departures, &record, event->peer.reason,
                                                 view_node_name(view, event->peer.home, room));

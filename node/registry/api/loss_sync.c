@@ -51,9 +51,8 @@ static void departures_send(const struct departures *departures, struct bridge_e
         const struct peer_loss *loss = &recent[count]->loss;
 
         statement_record_of(loss->record, &record);
-        if (recent[count]->ended != 0 ||
-            (loss->reason == PEER_DOWN_DEREGISTERED && loss->failure == NULL &&
-             (record.peer.is_supervised || health_is_node_managed(&record)))) {
+        if (recent[count]->ended != 0 || (loss->reason == PEER_DOWN_DEREGISTERED &&
+                                          loss->failure == NULL && record_is_service(&record))) {
             note_add(&note, recent[count], bridge, node);
             stops++;
         }

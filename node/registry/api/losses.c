@@ -54,7 +54,7 @@ uint16_t losses_bits_of(const struct departure *departure, struct span archetype
 
 bool losses_is_listed(const struct view *view, const struct peer_description *peer)
 {
-    const struct view_peer *listed = view_peer_find(view, peer->peer_id);
+    const struct view_peer *listed = view_peer_find_operators(view, peer->peer_id);
 
     for (size_t i = 0; listed != NULL && i < peer->archetype_count; i++)
         if (view_peer_has(listed, peer->archetypes[i]))
@@ -179,6 +179,8 @@ void losses_on_record(struct departures *departures, struct view *view, const st
     const struct peer_description *peer = &record->peer;
     bool is_back = false;
 
+    if (peer->is_visitor)
+        return;
     for (size_t i = 0; i < peer->archetype_count; i++) {
         struct departure *own = departures_find_in(departures, peer->peer_id, peer->archetypes[i]);
 
@@ -189,7 +191,7 @@ void losses_on_record(struct departures *departures, struct view *view, const st
     }
     if (!service_health_has_failures(view) || is_unlisted(peer->archetypes, peer->archetype_count))
         return;
-    const struct view_peer *before = view_peer_find(view, peer->peer_id);
+    const struct view_peer *before = view_peer_find_operators(view, peer->peer_id);
     for (size_t i = is_back; i < peer->archetype_count; i++)
         if (before == NULL || !view_peer_has(before, peer->archetypes[i]))
             losses_on_arrival(departures, view, record, peer->archetypes[i]);

@@ -284,6 +284,16 @@ static bool sample_apply(struct query *query, const struct deferred *deferred)
     return true;
 }
 
+static bool hidden_filter_read(struct query *query, struct span value)
+{
+    bool is_hidden = false;
+
+    if (!switch_read(query, "hidden", value, "true", &is_hidden))
+        return false;
+    query->peers.hidden = 1U << is_hidden;
+    return true;
+}
+
 static bool listing_read(struct query *query, const struct http_parameter *parameter,
                          enum query_kind kind, struct deferred *deferred)
 {
@@ -309,6 +319,8 @@ static bool listing_read(struct query *query, const struct http_parameter *param
         return contains_read(query, value);
     if (is_v1 && span_is(name, "status"))
         return status_read(query, value);
+    if (is_v1 && span_is(name, "hidden"))
+        return hidden_filter_read(query, value);
     if (is_v1 && span_is(name, "port"))
         return port_filter_read(query, value);
     if (is_v1 && span_is(name, "address")) {

@@ -193,7 +193,71 @@ bool visitor_check_peer_id(struct api *api, struct http_exchange *exchange,
                                 "use an ID that is reserved for signalling clients");
 }
 
-/* Consul's catalogue turns labels and archetypes into tags, and Traefik routes by these ones. */
+bool visitor_is_hidden_from(const struct api *api, const struct caller *caller, struct span peer_id)
+{
+    const struct view_peer *peer =
+        caller_is_public(caller) ? view_peer_find(&api->view, peer_id) : NULL;
+
+    return peer != NULL && peer->is_hidden;
+}
+
+static bool respond_unknown(struct api *api, struct http_exchange *exchange, struct span peer_id)
+{
+    if (api_is_complete(api, exchange))
+        api_error_about(api, exchange, (struct api_answer){.status = 404, .is_about_peers = true},
+                        "unknown peer", peer_id);
+    return false;
+}
+
+bool visitor_check_peer(struct api *api, struct http_exchange *exchange,
+                        const struct caller *caller, struct span peer_id)
+{
+    return visitor_check_peer_id(api, exchange, caller, peer_id) &&
+           (!visitor_is_hidden_from(api, caller, peer_id) ||
+            respond_unknown(api, exchange, peer_id));
+}
+
+/* Returns true if the caller is a visitor, and the peer is listed and not a visitor's. */
+static bool operators_record_read(const struct api *api, const struct caller *caller,
+                                  struct span peer_id, struct record *record)
+{
+    const struct view_peer *peer =
+        caller_is_public(caller) ? view_peer_find_operators(&api->view, peer_id) : NULL;
+
+    if (peer != NULL)
+        statement_record_of(peer->record, record);
+    return peer != NULL;
+}
+
+/* A visitor must not keep an operator's protected peer in DNS. Its own peer looks the same if
+ * release 1.11.0 has registered it, and 404 makes the client register that again. */
+bool visitor_check_heartbeat(struct api *api, struct http_exchange *exchange,
+                             const struct caller *caller, struct span peer_id)
+{
+    struct record record;
+
+    return visitor_check_peer(api, exchange, caller, peer_id) &&
+           (!operators_record_read(api, caller, peer_id, &record) || !record.has_token ||
+            respond_unknown(api, exchange, peer_id));
+}
+
+static bool is_operators_id(const struct api *api, const struct caller *caller, struct span peer_id)
+{
+    struct record record;
+
+    return operators_record_read(api, caller, peer_id, &record) &&
+           (record_is_service(&record) || visitor_is_hidden_from(api, caller, peer_id));
+}
+
+bool visitor_check_sender(struct api *api, struct http_exchange *exchange,
+                          const struct caller *caller, struct span peer_id)
+{
+    return visitor_check_unused(api, exchange, caller, is_operators_id(api, caller, peer_id),
+                                "from", "use this ID, which is taken");
+}
+
+/* Nodes of release 1.11.0 list visitors in Consul's catalogue, which turns labels and archetypes
+ * into tags. Traefik routes by these ones. */
 static bool tag_is_for_traefik(struct span tag)
 {
     struct span prefix = span_of_text("traefik.");
@@ -224,8 +288,8 @@ static bool has_traefik_archetype(const struct peer_description *peer)
     return false;
 }
 
-/* `aurora public` reports its check as the health of the static service site-HOST. A visitor's peer
- * of the same archetype would turn the critical problem "down" into the warning "degraded". */
+/* `aurora public` reports its check as the health of the static service site-HOST. At nodes of
+ * release 1.11.0, a visitor's peer of the same archetype would hide that it is down. */
 static bool poses_as_site(const struct api *api, const struct peer_description *peer)
 {
     const char *url = api->options.http_url, *slash = url != NULL ? strrchr(url, '/') : NULL;
@@ -266,6 +330,7 @@ bool visitor_check_registration(struct api *api, struct http_exchange *exchange,
         {has_traefik_label(peer), "metadata.labels", "register traefik.* labels"},
         {has_traefik_archetype(peer), "archetypes", "register traefik.* archetypes"},
         {poses_as_site(api, peer), "archetypes", "register site, which `aurora public` uses"},
+        {is_operators_id(api, caller, peer->peer_id), "peer_id", "use this ID, which is taken"},
     };
     for (size_t i = 0; i < sizeof rules / sizeof *rules; i++)
         if (!visitor_check_unused(api, exchange, caller, rules[i].is_used, rules[i].field,

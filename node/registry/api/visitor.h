@@ -14,6 +14,8 @@
  *  5. A visitor publishes only to rooms, and pays for every recipient (connect_groups.c).
  *  6. The routes of other signalling protocols need the permission `signalling` (signal_access.h).
  *     A visitor can neither list nor use the peer IDs of their clients (reserved_id.h).
+ *  7. A visitor's peer is no part of a service (visitor_index.h). Visitors see only the services
+ *     that are published (published.h), and can change none (gossip/lease/permit.h).
  *
  * Unless stated otherwise, the functions here accept any other caller without an effect. Those that
  * take an exchange return false after they have responded with an error. */
@@ -47,6 +49,17 @@ bool visitor_check_unused(struct api *, struct http_exchange *, const struct cal
 /* Refuses the ID of a signalling client, whether or not that peer exists. */
 bool visitor_check_peer_id(struct api *, struct http_exchange *, const struct caller *,
                            struct span peer_id);
+/* Returns true if the caller must get the same responses as if this peer did not exist. */
+bool visitor_is_hidden_from(const struct api *, const struct caller *, struct span peer_id);
+/* Like visitor_check_peer_id, and responds with 404 for a hidden peer. */
+bool visitor_check_peer(struct api *, struct http_exchange *, const struct caller *,
+                        struct span peer_id);
+/* The same for POST /heartbeat, which needs no lease token. */
+bool visitor_check_heartbeat(struct api *, struct http_exchange *, const struct caller *,
+                             struct span peer_id);
+/* Refuses a message whose `from` is a service or a hidden peer. */
+bool visitor_check_sender(struct api *, struct http_exchange *, const struct caller *,
+                          struct span peer_id);
 /* Applies rule 3, and visitor_check_peer_id. */
 bool visitor_check_registration(struct api *, struct http_exchange *, const struct caller *,
                                 const struct gossip_registration *);

@@ -5,6 +5,7 @@
 
 #include "crypto/hash.h"
 #include "crypto/hex.h"
+#include "gossip/records/view_digest.h"
 #include "node/registry/api/api_answer.h"
 #include "node/registry/lists/query_warning.h"
 #include "node/registry/lists/routes.h"
@@ -18,13 +19,24 @@ static struct span common_archetype(const struct peer_query *query)
     return query->archetype_count > 0 ? query->archetypes[0] : span_of(NULL, 0);
 }
 
-static void digest_update(struct hash_state *state, const struct view *view, struct span archetype)
+/* A visitor's digest leaves out hidden peers, or its ETags would reveal which services exist. */
+static void digest_update(struct hash_state *state, const struct view *view,
+                          const struct peer_query *query)
 {
-    static const uint64_t nobody[2];
+    struct span archetype = common_archetype(query);
+    bool is_public = query->audience == AUDIENCE_VISITOR;
     const struct view_archetype *known = view_archetype_find(view, archetype);
-    const uint64_t *digest = known != NULL ? known->digest : nobody;
+    const struct view_archetype *visitors =
+        query->audience != AUDIENCE_TRAFFIC ? visitor_index_find(view, archetype) : NULL;
+    uint64_t digest[2] = {0};
 
-    hash_update(state, archetype.len == 0 ? view->digest : digest, sizeof view->digest);
+    if (archetype.len == 0)
+        view_digest_add(digest, is_public ? view->published.shown.digest : view->digest);
+    if (known != NULL)
+        view_digest_add(digest, is_public ? known->shown.digest : known->digest);
+    if (visitors != NULL)
+        view_digest_add(digest, visitors->digest);
+    hash_update(state, digest, sizeof digest);
 }
 
 /* Writes an ETag. It is weak because last_seen, timestamp and expires_in may change without a new
@@ -39,7 +51,7 @@ static void etag_write(const struct api *api, struct span query, struct cached_a
 
     hash_begin(&state, "etag");
     hash_update(&state, &head, 1);
-    digest_update(&state, &api->view, common_archetype(&api->query.peers));
+    digest_update(&state, &api->view, &api->query.peers);
     if (made->kind == QUERY_V1 && !serving_is_settled(&api->view))
         hash_update(&state, api->view.absent_digest, sizeof api->view.absent_digest);
     hash_update(&state, query.data, query.len);
@@ -108,7 +120,7 @@ static struct cached_answer answer_of_now(const struct api *api, enum query_kind
     made.is_sample = api->query.is_sample;
     if (kind == QUERY_DISCOVER || kind == QUERY_V1)
         query_warning_write(&api->view, &api->query, made.warning);
-    if (!made.is_graded && !made.is_sample)
+    if (!made.is_graded && !made.is_sample && api->query.peers.hidden == 0)
         etag_write(api, asked, &made);
     return made;
 }

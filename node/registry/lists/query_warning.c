@@ -4,32 +4,46 @@
 
 #include <ctype.h>
 #include <string.h>
-#include <strings.h>
 
+#include "base/ascii.h"
 #include "base/buffer.h"
 
 /* Clients often poll for an archetype that has no peers yet, so that must stay cheap. */
 #define ARCHETYPES_COMPARED_MAX 256
 
+/* Returns the archetype if the audience may know that it exists, or else NULL. */
+static const struct view_archetype *query_warning_find(const struct view *view,
+                                                       enum peer_audience audience,
+                                                       struct span name)
+{
+    const struct view_archetype *known = view_archetype_find(view, name);
+
+    if (known != NULL && (audience != AUDIENCE_VISITOR || known->shown.count > 0))
+        return known;
+    return visitor_index_find(view, name);
+}
+
 /* Returns an archetype that differs from `name` only in case, or NULL. */
 static const struct view_archetype *query_warning_other_case(const struct view *view,
+                                                             enum peer_audience audience,
                                                              struct span name)
 {
     uint8_t lower[PEER_ARCHETYPE_MAX_BYTES];
 
     if (name.len > sizeof lower)
         return NULL;
-    for (size_t at = 0, count = 0; count < ARCHETYPES_COMPARED_MAX; count++) {
+    for (size_t at = 0, visitors_at = 0, count = 0; count < ARCHETYPES_COMPARED_MAX; count++) {
         const struct view_archetype *known = view_archetype_next(view, &at);
 
-        if (known == NULL ||
-            (known->name.len == name.len &&
-             strncasecmp((const char *)known->name.data, (const char *)name.data, name.len) == 0))
+        if (known == NULL && (known = visitor_index_next(view, &visitors_at)) == NULL)
+            return NULL;
+        if (ascii_equal_nocase(known->name, name) &&
+            query_warning_find(view, audience, known->name) != NULL)
             return known;
     }
     for (size_t i = 0; i < name.len; i++)
         lower[i] = (uint8_t)tolower(name.data[i]);
-    return view_archetype_find(view, span_of(lower, name.len));
+    return query_warning_find(view, audience, span_of(lower, name.len));
 }
 
 /* Names come from clients, so they are reduced to printable ASCII. */
@@ -63,9 +77,10 @@ void query_warning_write(const struct view *view, const struct query *query,
     for (size_t i = 0; i < query->peers.archetype_count && out[0] == '\0'; i++) {
         struct span name = query->peers.archetypes[i], parameter = span_of_text("archetype");
 
-        if (view_archetype_find(view, name) != NULL)
+        if (query_warning_find(view, query->peers.audience, name) != NULL)
             continue;
-        const struct view_archetype *meant = query_warning_other_case(view, name);
+        const struct view_archetype *meant =
+            query_warning_other_case(view, query->peers.audience, name);
         if (meant != NULL)
             query_warning_format(out, parameter, "names are case-sensitive", meant->name);
         else if (memchr(name.data, ',', name.len) != NULL)

@@ -62,7 +62,7 @@ bool sample_advance(struct sample *sample, struct api *api, struct listing *list
     size_t candidates = selection_candidate_count(&selection);
     while (!sample->is_scanning && candidates > sample->size &&
            sample->probe_count++ < candidates) {
-        peer = peer_order_probe(selection.order, prng);
+        peer = selection_probe(&selection, prng);
         if (peer != NULL && sample_accepts(&selection, serving, peer))
             sample_add_distinct(sample, &api->view, peer);
         if (sample->count == sample->size)

@@ -10,6 +10,7 @@
 #include "node/cluster/view/ranking.h"
 #include "node/cluster/view/selection.h"
 #include "node/registry/api/api_answer.h"
+#include "node/registry/lists/audience.h"
 #include "node/registry/lists/sample.h"
 #include "node/registry/lists/serving.h"
 
@@ -309,7 +310,7 @@ bool search_read_query(struct api *api, enum query_kind kind, bool is_public, st
 {
     if (!query_read(&api->query, asked, kind))
         return false;
-    api->query.peers.hides_reserved = is_public;
+    audience_choose(api, kind, is_public);
     if (is_public && api->query.peers.limit > PUBLIC_LIST_MAX)
         api->query.peers.limit = PUBLIC_LIST_MAX;
     return true;

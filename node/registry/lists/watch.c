@@ -18,6 +18,8 @@
 
 /* --- Creating and freeing; joining and leaving --- */
 
+static published_listener watch_on_publication;
+
 void watch_init(struct api *api)
 {
     struct watchers *watch = api->watch = mem_alloc(sizeof *watch);
@@ -26,6 +28,8 @@ void watch_init(struct api *api)
     watch_ring_init(&watch->ring);
     watch->serving_due_ms = UINT64_MAX;
     TAILQ_INIT(&watch->all);
+    api->view.published.listener = watch_on_publication;
+    api->view.published.context = api;
     buffer_init(&watch->scratch, WATCHER_PAGE_BYTES + WATCH_EVENT_MAX_BYTES);
 }
 
@@ -329,7 +333,7 @@ struct watch_before watch_capture(const struct watchers *watch, const struct vie
     if (!event_is_about_peer(event))
         return before;
     const struct view_peer *peer = event_peer(view, event);
-    before.peer = peer == NULL ? NULL : watch_facts_new(peer->record);
+    before.peer = peer == NULL ? NULL : watch_facts_new(peer);
     before.was_orphaned = peer != NULL && view_peer_is_orphaned(view, peer);
     return before;
 }
@@ -338,6 +342,20 @@ static void change_add(struct watchers *watch, struct watch_change change)
 {
     watch_ring_add(&watch->ring, change);
     watch->has_news = true;
+}
+
+/* Visitors get the peer as "up" or "down". For other watchers, it is an update. */
+static void watch_on_publication(void *context, struct view_peer *peer)
+{
+    struct api *api = context;
+
+    if (!watch_ring_runs(&api->watch->ring))
+        return;
+    struct watch_change change = {.before = watch_facts_new(peer),
+                                  .after = watch_facts_new(peer),
+                                  .text = watch_peer_text(api, api->watch->ring.next, peer)};
+    change.before->is_hidden = !peer->is_hidden;
+    change_add(api->watch, change);
 }
 
 static void change_note_peer(struct api *api, const struct gossip_event *event,
@@ -356,7 +374,7 @@ static void change_note_peer(struct api *api, const struct gossip_event *event,
         return;
     }
     if (peer != NULL) {
-        change.after = watch_facts_new(peer->record);
+        change.after = watch_facts_new(peer);
         change.text = watch_peer_text(api, api->watch->ring.next, peer);
     } else {
         bool check_failed = down_reason_is_failed_check(event->peer.reason, event->peer.record);

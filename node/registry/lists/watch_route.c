@@ -4,6 +4,7 @@
 
 #include "node/registry/api/api_answer.h"
 #include "node/registry/api/visitor.h"
+#include "node/registry/lists/audience.h"
 #include "node/registry/lists/routes.h"
 #include "node/registry/lists/watch_size.h"
 #include "node/registry/lists/watcher.h"
@@ -43,7 +44,7 @@ void api_v1_watch(struct api *api, const struct api_call *call)
         api_error(api, exchange, 400, api->query.error);
         return;
     }
-    api->query.peers.hides_reserved = caller_is_public(&call->caller);
+    audience_choose(api, QUERY_WATCH, caller_is_public(&call->caller));
     if (!api_may_stream(api, exchange) || !api_may_watch(api, exchange) ||
         !visitor_admit_stream(api, exchange, &call->caller) ||
         !watch_size_admit(api, exchange, &call->caller))

@@ -32,7 +32,7 @@ static void watch_size_apply(struct watch_size *size, struct watch_change *chang
 enum watch_size_result watch_size_check(struct watch_size *size, const struct api *api,
                                         const struct watch_filter *filter)
 {
-    static const struct peer_query everything;
+    static const struct peer_query everything = {.audience = AUDIENCE_OPERATOR};
     const struct peer_query *query = filter != NULL ? &filter->query : &everything;
     const struct watch_ring *ring = &api->watch->ring;
     struct selection selection;

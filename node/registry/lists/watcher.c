@@ -146,7 +146,7 @@ static void page_put_peer(struct api *api, struct json_writer *json, struct view
 static bool put_peers(struct api *api, struct watcher *watcher, struct json_writer *json,
                       uint64_t *count)
 {
-    static const struct peer_query everything;
+    static const struct peer_query everything = {.audience = AUDIENCE_OPERATOR};
     const struct peer_query *query =
         watcher->filter != NULL ? &watcher->filter->query : &everything;
     size_t looks = query->meta_count > 0 ? WATCHER_PAGE_METADATA : WATCHER_PAGE_LOOKS;

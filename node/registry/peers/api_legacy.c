@@ -62,7 +62,7 @@ void api_legacy_heartbeat(struct api *api, const struct api_call *call)
     if (heartbeat_body_read(&body, call->request->body)) {
         command.peer_id = body.peer_id;
         command.may_revive = !api->options.never_revives && path_has_stage(call->request->path);
-        if (visitor_check_peer_id(api, call->exchange, &call->caller, body.peer_id))
+        if (visitor_check_heartbeat(api, call->exchange, &call->caller, body.peer_id))
             api_tell_home(api, call->exchange, &command);
     } else {
         api_error(api, call->exchange, body.status, body.error);

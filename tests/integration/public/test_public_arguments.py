@@ -28,6 +28,12 @@ def test_special_characters_are_rejected(option: str) -> None:
         assert "is not valid; expected" in validate(f"{option}{special}1", 1)
 
 
+def test_published_names_stay_one_word_of_the_nodes_line() -> None:
+    assert output_of('echo "$publish"', "publish=web,api-*", "publish=café") == "web,api-*,café"
+    for special in "\n \"\\":
+        assert "is not valid; expected" in validate(f"publish=web{special}1", 1)
+
+
 @pytest.mark.parametrize("permission", ["admin", "read admin", "register:turn", "register:stun/a"])
 def test_visitors_cannot_get_an_operators_permission(permission: str) -> None:
     assert validate(f"can={permission}", 1).startswith("--can: ")

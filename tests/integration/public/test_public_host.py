@@ -24,14 +24,16 @@ def mistakes_are_explained(host: PublicHost) -> None:
     assert "not public yet" in host.public("check", 3)
     host.sh("aurora register own-stun --archetype stun --port 3478")
     host.sh("aurora register payroll --archetype db --port 5432 --ttl 1h")
-    assert re.search('such as "payroll", and.*--publish-peers', host.public(UP, 3))
+    assert re.search('peers of .db.;.*--publish', host.public(UP, 3))
+    assert "with --publish NAME" in host.public(f"{UP} --publish-peers", 1)
     host.sh("aurora deregister own-stun")
     assert not (host.folder / "etc/aurora/public").exists()
 
 
 def tokens_are_added_only_if_absent(lab: Lab, host: PublicHost) -> None:
     assert lab.register("printer", "printer") == 200
-    assert '"printer"' in lab.request("/dev/discover")[1]
+    listed = json.loads(lab.request("/dev/discover")[1])["peers"]
+    assert [peer["peer_id"] for peer in listed] == ["payroll", "printer"]
     assert lab.status("/metrics") == 403
     token = host.sh("aurora token new --can read").strip()
     assert lab.status("/metrics", "-H", f"X-Api-Key: {token}") == 200
@@ -66,7 +68,8 @@ def failure_is_reported_until_renewal(lab: Lab, host: PublicHost) -> None:
     print(host.sh("systemctl start aurora-public || journalctl -u aurora-public"))
     assert lab.request("/public-health") == (200, "")
     assert host.sh(f"cat {STATE}/token") != token
-    assert json.loads(lab.request(f"/v1/peers/site-{NAME}")[1])["health"] == "healthy"
+    peers = json.loads(host.sh("aurora peers --archetype site --json"))["peers"]
+    assert [peer["health"] for peer in peers] == ["healthy"]
 
 
 def old_result_is_a_failure(lab: Lab, host: PublicHost, checked_after: float) -> None:
@@ -79,7 +82,7 @@ def old_result_is_a_failure(lab: Lab, host: PublicHost, checked_after: float) ->
 
 def narrow_permissions_protect_own_peers(lab: Lab, host: PublicHost) -> None:
     old_token = host.sh(f"cat {STATE}/token").strip()
-    assert "pose as" not in host.public("up --can read --can register:browser --can send:browser")
+    assert "any archetype" not in host.public("up --can read --can register:browser --can send:browser")
     assert lab.register("tab", "browser") == 200
     assert lab.register("replica", "db") == lab.register("payroll", "browser") == 403
     assert lab.status("/v1/peers/payroll", "-X", "DELETE") == 403
@@ -95,9 +98,9 @@ def test_one_command_makes_a_site_that_lasts(tmp_path: Path) -> None:
         before = host.sh(own_files)
         mistakes_are_explained(host)
 
-        output = host.public(f"{UP} --publish-peers")
+        output = host.public(f"{UP} --publish db")
         assert output.endswith(f"\n{URL}\n") and f"{URL}/demo" in output
-        assert "20 Mbit/s, or 6696 GB" in output and "pose as any service" in output
+        assert "20 Mbit/s, or 6696 GB" in output and "of any archetype" in output
         assert output.count("ok      turn") == 3
         assert json.loads(host.sh("aurora status --json"))["limits"]["http_connections"] == 5000
         host.sh("systemctl stop aurora-public.timer")  # the test decides when it fires

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 from pathlib import Path
 
@@ -56,3 +57,17 @@ def test_block_in_node_conf_is_recognized(saved: Path) -> None:
 def test_addresses_of_the_site_become_servers_for_failover(path: Path) -> None:
     at_another_host = 'source "$HERE/failover.bash"; public_ip=203.0.113.2; failover_servers'
     assert output_of(path.parent, at_another_host) == "server 203.0.113.1 203.0.113.1:443"
+
+
+@pytest.mark.parametrize("is_invited, published", [("", "a*b,db,down"), ("yes", "")])
+def test_publish_peers_becomes_names_only_on_the_first_host(saved: Path, is_invited: str,
+                                                            published: str) -> None:  # fmt: skip
+    peers = [{"archetypes": ["db", "primary"]}, {"archetypes": ["turn"]},
+             {"archetypes": [], "peer_id": "a b"}]  # fmt: skip
+    services = [{"name": "down", "expected": 1}, {"name": "primary"}]
+    listed = json.dumps({"peers": peers, "services": services})
+    stubs = "".join(f"{name}() {{ :; }}; " for name in ("node_validate", "node_write", "node_block",
+                                                       "unit_control", "settings_save"))  # fmt: skip
+    assert output_of(saved, f"""source "$HERE/published.bash"; {stubs} aurora() {{ echo '{listed}'; }}
+        publish_peers=yes is_invited={is_invited}; published_convert >/dev/null
+        echo "$publish|$publish_peers" """) == f"{published}|"

@@ -73,12 +73,12 @@ def test_installed_haproxy_that_is_too_old_changes_nothing(lab: Lab) -> None:
 @SLOW
 def test_tokens_stop_being_required_only_with_consent_to_publish(lab: Lab) -> None:
     host = lab.installed_host()
-    host.public(f"{UP} --require-token --publish-peers")
+    host.public(f"{UP} --require-token")
     host.sh("aurora register payroll --archetype db --port 5432 --ttl 1h")
-    assert re.search('"payroll".*--publish-peers', host.public("up --no-require-token", 3))
+    assert re.search("'db'.*--publish", host.public("up --no-require-token", 3))
     host.public("up")
     assert lab.status("/v1/peers") == 401
-    host.public("up --publish-peers --no-require-token")
+    host.public("up --publish 'd*' --no-require-token")
     assert '"payroll"' in lab.request("/v1/peers")[1]
     host.public("up --no-require-token")
 
