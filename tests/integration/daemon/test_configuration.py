@@ -84,9 +84,8 @@ def test_the_documented_file_is_valid(tmp_path):
     text = manual.example("configuration-file")
     (tmp_path / "node.conf").write_text(text)
     key = secret_file(tmp_path / "keys", aurora("key", "new"))
-    variables = {"AURORA_CONFIG": str(tmp_path / "node.conf"), "AURORA_KEY_FILE": key,
-                 "AURORA_DATA": str(tmp_path)}
-    summary = run(NODE, "--check", env=environment(**variables))
+    variables = {"AURORA_CONFIG": str(tmp_path / "node.conf"), "AURORA_KEY_FILE": key}
+    summary = run(NODE, "--check", "--data", tmp_path, env=environment(**variables))
     assert "Node eu-1" in summary and "10.0.0.3, port 4747" in summary and "is valid" in summary
 
 
