@@ -134,6 +134,30 @@ def test_unreachable_member_that_is_too_old_is_reported_until_forgotten(cluster:
     assert_recovers(new)
 
 
+def test_stopped_cluster_that_is_too_old_rejoins_through_its_saved_members(
+    cluster: Cluster,
+) -> None:
+    cluster.program = program(TOO_OLD)
+    first, second, gone = cluster.start(3)
+    for node in cluster.nodes:
+        register(node)
+        node.wait_saved(f"at-{node.name}")
+    cluster.wait_views_equal()
+    for node in cluster.nodes:
+        node.freeze()
+    for node in cluster.nodes:
+        node.kill()
+
+    for node in (first, second):
+        node.options += ["--bind", node.gossip]
+        node.program = program(TODAY)
+        node.start(seeds=[])
+    cluster.wait_all_alive(RECOVERY_S)
+    for node in (first, second):
+        wait_until(lambda: {"at-n0", "at-n1"} <= set(node.peers()), 20, "it has both peers")
+        assert not node.said("cluster.incompatible") and node.members().get(gone.name) != "alive"
+
+
 def test_node_without_the_cluster_key_is_not_reported(cluster: Cluster) -> None:
     def key(digit: str) -> str:
         return str(secret_file(cluster.folder / f"{digit}.key", digit * 64 + "\n"))
