@@ -163,7 +163,7 @@ class Leaving:
             if json.loads(text)["type"] == "send":
                 await connection.close(self.code, "this node is stopping")
                 return
-            await connection.send('{"type":"registered","ttl_expires":""}')
+            await connection.send('{"type":"registered","ttl_expires":"","call_reports":true}')
 
 
 @pytest.fixture
