@@ -15,8 +15,8 @@ from test_saved_data import set_clock, with_clock_at  # noqa: F401  (set_clock i
 pytestmark = pytest.mark.extended("builds the previous release")
 
 # Two files of a lone node of release 1.4.0, which derived IDs from keys differently. It ran without
-# options, accepted `send(node, sender, "before", sender=sender)` for each of these senders, returned
-# these IDs, and was stopped at this time.
+# options, accepted `send(node, sender, "before", sender=sender)` for each of these senders,
+# returned these IDs, and was stopped at this time.
 SAMPLE = Path(__file__).with_name("keys_of_1_4_0")
 SAMPLE_IDS = {"mia": "BwxinMC5mm8imhGMnkB1uw", "anonymous": "-1juGMOD6Em3KTJqlP4Heg"}
 SAMPLE_STOPPED_S = 1799138024
