@@ -48,7 +48,7 @@ def test_the_npm_package(node, tmp_path, source):
     run("npm", "install", "--no-audit", "--no-fund", "--ignore-scripts", what, cwd=tmp_path)
     installed = tmp_path / "node_modules" / "aurora-p2p"
     assert "Apache License" in (installed / "LICENSE").read_text()
-    assert "msgpack-c" in (installed / "NOTICE").read_text()
+    assert "Aurora developers" in (installed / "NOTICE").read_text()
     (tmp_path / "main.js").write_text(REGISTERS)
     assert json.loads(run("node", "main.js", node.url(""), cwd=tmp_path)) == ["node"]
 
