@@ -3,6 +3,7 @@
  * decoded must be encoded to the same bytes */
 #include "addons/messaging/node/messages/message_head.h"
 #include "addons/messaging/node/messages/message_note.h"
+#include "addons/messaging/node/messages/recipient.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/support/guard.h"
 
@@ -16,8 +17,10 @@ static void check_batch(struct span text, struct buffer *again)
     if (!message_batch_read(text, &batch))
         return;
     message_batch_begin(again, &batch);
-    while (message_batch_next(&batch, &head, &data))
+    while (message_batch_next(&batch, &head, &data)) {
+        (void)recipient_is_valid(head.archetypes);
         message_batch_add(again, &head, data);
+    }
     require(batch.messages.is_short ? again->len < text.len : again->len == text.len);
     require(memcmp(again->data + 2, text.data + 2, again->len - 2) == 0);
 }
@@ -32,6 +35,12 @@ static void check_note(struct span text, struct buffer *again)
         return;
     message_note_begin(again, &note);
     require(memcmp(again->data, text.data, again->len) == 0);
+    struct buffer archetypes;
+    struct message_note copy = note;
+    buffer_init(&archetypes, SIZE_MAX);
+    message_note_take_archetypes(&copy, &archetypes);
+    require(archetypes.len <= note.entries.rest.len);
+    buffer_free(&archetypes);
     while (message_note_next(&note, &outcome, &id)) {
         message_retry_put(again, NOTE_RETRY_MARKER, note.retry);
         message_note_add(again, outcome, id);

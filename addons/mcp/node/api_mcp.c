@@ -165,6 +165,7 @@ static struct mcp_call *call_begin(struct api *api, const struct api_call *reque
     call->session = session_of(request);
     call->begun_ms = api->http.now_ms;
     call->alive_ms = api->http.now_ms;
+    caller_keep_credentials(&request->caller, request->request, &call->reader.credentials);
     buffer_init(&call->id, SIZE_MAX);
     buffer_add_span(&call->id, message->id);
     buffer_init(&call->progress_token, SIZE_MAX);

@@ -175,7 +175,7 @@ static struct inbox_place put_unread(const struct mcp_call *call, struct page *p
     const struct message *message = NULL;
     struct inbox_place place = {.session = call->session};
 
-    while ((message = mailbox_next(call->api, agent_name(call->agent), message)) != NULL) {
+    while ((message = mcp_next_unread(call, message)) != NULL) {
         place.at =
             last->session == call->session && strcmp(message->id, last->id) == 0 ? last->at : 0;
         if (!page_add(page, &SHOWN(message), &place.at))
@@ -202,7 +202,7 @@ static void take_unread(const struct mcp_call *call, struct page *page)
     while (page->taken_count < count && page->out.bytes < HTTP_MESSAGE_MAX_BYTES) {
         struct taken *taken = &page->taken[page->taken_count++];
 
-        message = mailbox_next(call->api, agent_name(call->agent), message);
+        message = mcp_next_unread(call, message);
         mailbox_hand_out(call->api, message, true);
         memcpy(taken->id, message->id, sizeof taken->id);
         taken->letter = letter_retain(message->letter);
@@ -242,19 +242,21 @@ static void page_complete(struct mcp_messages *out)
 static struct shown *list_recent(const struct mcp_call *call, size_t *count)
 {
     struct span name = agent_name(call->agent);
-    const struct message *unread = mailbox_next(call->api, name, NULL);
+    struct permit permit = mailbox_reader_permit(call->api, &call->reader);
+    const struct message *unread = mcp_next_unread(call, NULL);
     const struct inbox_place *place = &call->agent->place;
     bool is_begun = unread != NULL && place->at > 0 && strcmp(unread->id, place->id) == 0;
-    const struct recent_message *first = recent_next(call->api, name, NULL, SIZE_MAX, SIZE_MAX),
+    const struct recent_message *first =
+                                    recent_next(call->api, name, permit, NULL, SIZE_MAX, SIZE_MAX),
                                 *read;
 
     *count = is_begun;
-    for (read = first; read != NULL; read = recent_next(call->api, name, read, 0, 0))
+    for (read = first; read != NULL; read = recent_next(call->api, name, permit, read, 0, 0))
         ++*count;
     struct shown *list = mem_alloc((*count + 1) * sizeof *list), *last = list + *count;
     if (is_begun)
         list[0] = SHOWN(unread);
-    for (read = first; read != NULL; read = recent_next(call->api, name, read, 0, 0))
+    for (read = first; read != NULL; read = recent_next(call->api, name, permit, read, 0, 0))
         *--last = SHOWN(read);
     return list;
 }

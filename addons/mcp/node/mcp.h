@@ -54,6 +54,8 @@ struct mcp_messages {
 void mcp_return_messages(struct mcp_call *, struct mcp_messages *);
 /* Writes the line that names the peer whose answer follows. */
 void mcp_put_author(struct buffer *, struct span from, bool is_error, bool has_text);
+/* Like mailbox_next, for the call's agent and access token. */
+struct message *mcp_next_unread(const struct mcp_call *, const struct message *last);
 size_t mcp_unread_count(const struct mcp_call *);
 /* Returns the bytes, or a note for the model if they are binary data: invalid UTF-8 with a NUL
  * byte. In all other text, the JSON writer replaces each invalid byte with U+FFFD. */

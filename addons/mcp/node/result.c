@@ -152,13 +152,19 @@ static void result_end(struct large_answer *answer, bool is_sent)
     mem_free(result);
 }
 
+struct message *mcp_next_unread(const struct mcp_call *call, const struct message *last)
+{
+    return mailbox_next(call->api, agent_name(call->agent),
+                        mailbox_reader_permit(call->api, &call->reader), last);
+}
+
 size_t mcp_unread_count(const struct mcp_call *call)
 {
     struct span name = agent_name(call->agent);
     const struct message *message = NULL;
     size_t count = 0;
 
-    while (name.len > 0 && (message = mailbox_next(call->api, name, message)) != NULL)
+    while (name.len > 0 && (message = mcp_next_unread(call, message)) != NULL)
         count++;
     return count;
 }

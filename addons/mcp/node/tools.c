@@ -261,7 +261,7 @@ static void send_message(struct mcp_call *call, const struct api_call *request,
 static void read_messages(struct mcp_call *call, const struct api_call *request,
                           const struct rpc_arguments *arguments)
 {
-    caller_keep_credentials(&request->caller, request->request, &call->reader.credentials);
+    (void)request;
     if (mailbox_is_off(call->api, agent_name(call->agent)))
         mcp_return_format(call, true, "You cannot read messages: " MESSAGES_OFF_AT_HOME);
     else if (has_name(call))

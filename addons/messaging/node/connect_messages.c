@@ -80,12 +80,16 @@ static struct span say_withdrawn(struct connect *connect)
 
 /* Messages that keep ending their consumer come last. A delay alone would not do, because a
  * supervisor may wait even longer before the next start. */
-static struct message *mail_choose(const struct api *api, struct span peer_id)
+static struct message *mail_choose(const struct connect *connect)
 {
-    struct message *best = mailbox_next(api, peer_id, NULL), *other = best;
+    const struct api *api = connect->conn.api;
+    const struct caller caller = client_conn_caller(&connect->conn);
+    struct span peer_id = connect->heartbeat.peer_id;
+    struct permit permit = caller_permit(api, &caller, WRITE_AS_OWNER);
+    struct message *best = mailbox_next(api, peer_id, permit, NULL), *other = best;
 
     while (best != NULL && best->interruptions >= MESSAGE_INTERRUPTIONS_MAX &&
-           (other = mailbox_next(api, peer_id, other)) != NULL)
+           (other = mailbox_next(api, peer_id, permit, other)) != NULL)
         if (other->interruptions < best->interruptions)
             best = other;
     return best;
@@ -95,8 +99,7 @@ static struct message *mail_choose(const struct api *api, struct span peer_id)
 static struct span say_mail(struct connect *connect)
 {
     struct api *api = connect->conn.api;
-    struct message *message =
-        has_mailbox(connect) ? mail_choose(api, connect->heartbeat.peer_id) : NULL;
+    struct message *message = has_mailbox(connect) ? mail_choose(connect) : NULL;
 
     if (message == NULL)
         return nothing;

@@ -234,9 +234,9 @@ static void put_read_message(struct json_writer *json, const char *id, const str
 
 /* Writes the oldest unread messages, up to a size limit, and lists them in `ids`. */
 static void put_mailbox(struct api *api, struct json_writer *json, struct span peer_id,
-                        uint64_t limit, struct buffer *ids)
+                        struct permit permit, uint64_t limit, struct buffer *ids)
 {
-    const struct message *message = mailbox_next(api, peer_id, NULL);
+    const struct message *message = mailbox_next(api, peer_id, permit, NULL);
 
     writer_put_array(json, "messages");
     for (size_t bytes = 0; message != NULL && limit > 0 && bytes < HTTP_PAYLOAD_MAX_BYTES;
@@ -246,7 +246,7 @@ static void put_mailbox(struct api *api, struct json_writer *json, struct span p
                          message->attempts);
         buffer_add_text(ids, ids->len > 0 ? "," : "");
         buffer_add_text(ids, message->id);
-        message = mailbox_next(api, peer_id, message);
+        message = mailbox_next(api, peer_id, permit, message);
     }
     writer_array_close(json);
     if (message != NULL || mailbox_rest_count(api, peer_id) > 0)
@@ -262,7 +262,8 @@ static void answer_mailbox(struct api *api, const struct mailbox_request *reques
 
     buffer_init(&ids, SIZE_MAX);
     api_json_begin(api, &json);
-    put_mailbox(api, &json, peer_id, request->terms.limit, &ids);
+    put_mailbox(api, &json, peer_id, mailbox_reader_permit(api, &request->reader),
+                request->terms.limit, &ids);
     api_json_end(&json);
     answer.body = api_scratch_body(api, request->exchange);
     if (answer.body != NULL && !request->terms.is_peek)
@@ -295,12 +296,13 @@ static void mailbox_request_cancel(struct api *api, struct http_exchange *exchan
 
 static void answer_recent(struct api *api, const struct api_call *call, size_t limit)
 {
+    struct permit permit = caller_permit(api, &call->caller, WRITE_AS_OWNER);
     const struct recent_message *one = NULL;
     struct json_writer json;
 
     api_json_begin(api, &json);
     writer_put_array(&json, "messages");
-    while ((one = recent_next(api, call->id, one, limit, HTTP_PAYLOAD_MAX_BYTES)) != NULL)
+    while ((one = recent_next(api, call->id, permit, one, limit, HTTP_PAYLOAD_MAX_BYTES)) != NULL)
         put_read_message(&json, one->id, one->letter, one->written_ms, 0);
     writer_array_close(&json);
     api_json_end(&json);

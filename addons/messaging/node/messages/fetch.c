@@ -6,6 +6,7 @@
  * shows nothing to other readers until the reading node has reported what its client has received.
  * If that node fails, the loan expires and the messages are still there. */
 #include "addons/messaging/node/messages/mailbox.h"
+#include "addons/messaging/node/messages/recipient.h"
 #include "base/mem.h"
 
 static void fetch_note_send(struct api *api, uint64_t node, struct message_note note,
@@ -73,6 +74,20 @@ void fetch_release(struct api *api, const struct receiver *receiver)
     mailbox->lender = 0;
 }
 
+/* Returns true if the home node has lent a message that the next waiting reader may not get. */
+static bool has_hidden_copy(const struct api *api, const struct receiver *receiver)
+{
+    const struct mailbox_reader *reader = TAILQ_FIRST(&receiver->mailbox->readers);
+    const struct message *message;
+
+    TAILQ_FOREACH(message, &receiver->messages, next)
+        if (reader != NULL && message->state == MESSAGE_LENT &&
+            !recipient_is_covered(mailbox_reader_permit(api, reader), receiver_name(receiver),
+                                  message->archetypes))
+            return true;
+    return false;
+}
+
 /* Shows the copies only to the readers that are waiting now. Later ones need another loan, because
  * this one could expire before they have been answered. */
 static void copies_show(struct api *api, struct receiver *receiver, size_t rest_count)
@@ -102,8 +117,10 @@ void fetch_on_copies(struct api *api, uint64_t node, const struct message_note *
         transfer_follow(api, receiver);
         size_t count = intake_add_copies(api, receiver, &batch);
         mailbox->lender = node;
+        /* A hidden message would come again and again, so its reader waits for fetch_follow. */
+        bool has_hidden = has_hidden_copy(api, receiver);
         copies_show(api, receiver, note->number > count ? note->number - count : 0);
-        if (count > 0 && !TAILQ_EMPTY(&mailbox->readers))
+        if (count > 0 && !has_hidden && !TAILQ_EMPTY(&mailbox->readers))
             fetch_refresh(api, receiver);
     }
     mailbox_wake_due(api, receiver);
@@ -129,8 +146,9 @@ static size_t copies_put(struct api *api, struct buffer *out, struct message *fi
     size_t count = 0, bytes = 0;
 
     message_batch_begin(out, &(struct message_batch){.source = api->options.tag, .target = node});
-    for (struct message *one = first; one != NULL; one = mailbox_next(api, peer_id, one)) {
-        bytes += letter_size(one->letter) + MESSAGE_MORE_BYTES;
+    for (struct message *one = first; one != NULL;
+         one = mailbox_next(api, peer_id, ANY_READER, one)) {
+        bytes += transfer_size_of(one) + MESSAGE_MORE_BYTES;
         if (count++ > 0 && bytes > MESSAGE_BATCH_BYTES)
             continue;
         const struct message_head head = transfer_head_of(api, one);
@@ -146,7 +164,7 @@ static void on_ready(struct api *api, struct mailbox_reader *reader, enum gossip
     struct message_note note = {.kind = NOTE_COPIES,
                                 .flags = fetch->flags & FETCH_WAITS,
                                 .receiver = span_of(fetch->peer_id, fetch->peer_id_len)};
-    struct message *first = mailbox_next(api, note.receiver, NULL);
+    struct message *first = mailbox_next(api, note.receiver, ANY_READER, NULL);
     struct buffer batch;
 
     buffer_init(&batch, SIZE_MAX);

@@ -2,6 +2,7 @@
 /* mailbox.c - keeps a peer's messages until it has read them: by polling this node, or over a
  * connection */
 #include "addons/messaging/node/messages/mailbox.h"
+#include "addons/messaging/node/messages/recipient.h"
 
 #include <string.h>
 
@@ -38,31 +39,45 @@ static bool mailbox_is_held(const struct receiver *receiver)
            mailbox->borrower != 0 || (mailbox->is_renewing && !mailbox->is_listed);
 }
 
-/* Returns this message or the next one that readers may get, or NULL. */
-static struct message *next_shown(const struct receiver *receiver, struct message *message)
+/* Returns this message or the next one that the mailbox shows to a reader with this permit, or
+ * NULL.
+ */
+static struct message *next_shown(const struct receiver *receiver, struct permit permit,
+                                  struct message *message)
 {
     const struct mailbox *mailbox = receiver->mailbox;
+    bool is_borrowed = mailbox != NULL && mailbox->lender != 0 && mailbox->response == NULL;
 
-    if (mailbox != NULL && mailbox->lender != 0 && mailbox->response == NULL) {
-        while (message != NULL && message->state != MESSAGE_LENT)
-            message = TAILQ_NEXT(message, next);
-        return message;
-    }
-    if (!mailbox_is_listed(receiver) || mailbox_is_held(receiver))
+    if (!is_borrowed && (!mailbox_is_listed(receiver) || mailbox_is_held(receiver)))
         return NULL;
-    while (message != NULL && message_state_after(message->state, ON_TAKEN) == message->state)
-        message = TAILQ_NEXT(message, next);
+    for (; message != NULL; message = TAILQ_NEXT(message, next)) {
+        bool is_available = is_borrowed
+                                ? message->state == MESSAGE_LENT
+                                : message_state_after(message->state, ON_TAKEN) != message->state;
+
+        if (is_available &&
+            recipient_is_covered(permit, receiver_name(receiver), message->archetypes))
+            break;
+    }
     return message;
 }
 
-struct message *mailbox_next(const struct api *api, struct span peer_id, const struct message *last)
+struct message *mailbox_next(const struct api *api, struct span peer_id, struct permit permit,
+                             const struct message *last)
 {
     const struct receiver *receiver = receiver_find(&messages_of(api)->store, peer_id);
 
     if (receiver == NULL)
         return NULL;
-    return next_shown(receiver,
+    return next_shown(receiver, permit,
                       last != NULL ? TAILQ_NEXT(last, next) : TAILQ_FIRST(&receiver->messages));
+}
+
+struct permit mailbox_reader_permit(const struct api *api, const struct mailbox_reader *reader)
+{
+    const struct caller caller = {.claims = &reader->credentials.claims};
+
+    return reader->is_node ? ANY_READER : caller_permit(api, &caller, WRITE_AS_OWNER);
 }
 
 size_t mailbox_rest_count(const struct api *api, struct span peer_id)
@@ -81,9 +96,21 @@ size_t mailbox_copy_count(const struct api *api, struct span peer_id)
                : 0;
 }
 
-static bool has_any(const struct receiver *receiver)
+static bool has_any(const struct receiver *receiver, struct permit permit)
 {
-    return next_shown(receiver, TAILQ_FIRST(&receiver->messages)) != NULL;
+    return next_shown(receiver, permit, TAILQ_FIRST(&receiver->messages)) != NULL;
+}
+
+/* Returns the first waiting reader for which there is a message, or NULL. */
+static struct mailbox_reader *reader_find_ready(const struct api *api,
+                                                const struct receiver *receiver)
+{
+    struct mailbox_reader *reader;
+
+    TAILQ_FOREACH(reader, &receiver->mailbox->readers, next)
+        if (has_any(receiver, mailbox_reader_permit(api, reader)))
+            break;
+    return reader;
 }
 
 void mailbox_leave(struct mailbox_reader *reader)
@@ -128,11 +155,11 @@ void mailbox_continue(struct api *api, struct receiver *receiver)
     struct mailbox_reader *reader;
 
     /* A connection attaches itself when it sees a letter, but an open mailbox needs no letter. */
-    if (mailbox->connection == NULL && mailbox->is_listed && has_any(receiver))
+    if (mailbox->connection == NULL && mailbox->is_listed && has_any(receiver, ANY_READER))
         messages_of(api)->attach_listener(api, receiver_name(receiver));
-    if (mailbox->connection != NULL && has_any(receiver))
+    if (mailbox->connection != NULL && has_any(receiver, ANY_READER))
         http_stream_wake(mailbox->connection);
-    while ((reader = TAILQ_FIRST(&mailbox->readers)) != NULL && has_any(receiver))
+    while ((reader = reader_find_ready(api, receiver)) != NULL)
         reader_wake(api, receiver, reader, RESULT_OK);
     fetch_release(api, receiver);
 }
@@ -162,8 +189,9 @@ void mailbox_wait(struct api *api, struct span peer_id, struct mailbox_reader *r
         fetch_refresh(api, receiver);
     reader->mailbox = NULL;
     reader->until_ms = until_ms > first_ms ? until_ms : first_ms;
-    if (has_any(receiver) || (mailbox->is_listed && !mailbox_is_held(receiver) &&
-                              api->http.now_ms >= reader->until_ms)) {
+    if (has_any(receiver, mailbox_reader_permit(api, reader)) ||
+        (mailbox->is_listed && !mailbox_is_held(receiver) &&
+         api->http.now_ms >= reader->until_ms)) {
         reader_wake(api, receiver, reader, RESULT_OK);
         return;
     }
@@ -305,16 +333,24 @@ void mailbox_open_at_home(struct api *api, struct span peer_id, uint64_t node, b
     receiver_continue(api, receiver);
 }
 
+bool mailbox_record_is_listing(const struct record *record)
+{
+    struct health health;
+
+    if (record->peer.archetype_count != 1 || record->peer.port != 0 ||
+        !span_equal(record->peer.archetypes[0], span_of_text(AGENT_ARCHETYPE)) ||
+        record->peer.ttl_s != MAILBOX_TTL_S)
+        return false;
+    (void)health_read(record, &health);
+    return health.at.family == ADDR_NONE && !health.is_static;
+}
+
 bool mailbox_is_listing(const struct view_peer *peer)
 {
     struct record record;
-    struct health health;
 
     statement_record_of(peer->record, &record);
-    (void)health_read(&record, &health);
-    return record.peer.archetype_count == 1 && record.peer.port == 0 &&
-           span_equal(record.peer.archetypes[0], span_of_text(AGENT_ARCHETYPE)) &&
-           record.peer.ttl_s == MAILBOX_TTL_S && health.at.family == ADDR_NONE && !health.is_static;
+    return mailbox_record_is_listing(&record);
 }
 
 /* Returns true if the peer's home node is another one that can be asked for its messages. */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "addons/messaging/node/messages/message_record.h"
+#include "addons/messaging/node/messages/recipient.h"
 #include "base/input.h"
 #include "base/json_writer.h"
 #include "node/storage/journal.h"
@@ -14,7 +15,8 @@
 /* message->line of a message that should be in the file, but that the journal has not taken. */
 #define NOT_TAKEN UINT64_MAX
 /* Room for decoding a name in which each byte is escaped. */
-#define TEXT_ROOM_BYTES (PEER_ID_MAX_BYTES * 6 + 2)
+#define TEXT_ROOM_BYTES       (PEER_ID_MAX_BYTES * 6 + 2)
+#define ARCHETYPES_ROOM_BYTES (RECIPIENT_ARCHETYPES_MAX_BYTES * 6 + 2)
 
 /* --- Writing records --- */
 
@@ -49,6 +51,12 @@ static void put_saved_state(struct json_writer *json, const struct message *mess
         writer_put_bool(json, "heard", true);
 }
 
+static void put_archetypes(struct json_writer *json, const struct blob *archetypes)
+{
+    if (archetypes != NULL)
+        writer_put_text(json, "archetypes", blob_span(archetypes));
+}
+
 /* Writes a queued message with its data, or the receipt of a finished one, to `record`. */
 static struct span record_of_message(struct buffer *record, const struct message *message)
 {
@@ -64,6 +72,7 @@ static struct span record_of_message(struct buffer *record, const struct message
     put_saved_state(&json, message);
     if (is_queued && message->token_id[0] != '\0')
         writer_put_string(&json, "token", message->token_id);
+    put_archetypes(&json, message->archetypes);
     if (is_queued)
         message_record_put_data(&json, letter_text(message->letter));
     else
@@ -96,6 +105,7 @@ static struct span record_of_name(struct buffer *record, const struct receiver *
     record_begin(&json, record);
     writer_put_text(&json, "name", receiver_name(receiver));
     writer_put_number(&json, "gone", receiver->gone_ms);
+    put_archetypes(&json, receiver->archetypes);
     writer_object_close(&json);
     return buffer_span(record);
 }
@@ -278,6 +288,17 @@ static struct span head_id(const struct message_record *record, const char *name
     return memchr(id.data, '\0', id.len) == NULL ? id : span_of("", 0);
 }
 
+/* Returns an empty span if the member is missing or invalid. */
+static struct span head_archetypes(const struct message_record *record,
+                                   uint8_t room[ARCHETYPES_ROOM_BYTES])
+{
+    struct span value = json_object_member(&record->head, "archetypes"), text;
+    bool is_valid = value.len <= ARCHETYPES_ROOM_BYTES && json_scan_text(value, room, &text) &&
+                    recipient_is_valid(text);
+
+    return is_valid ? text : span_of("", 0);
+}
+
 static enum message_state read_state(const struct message_record *record)
 {
     struct span value = json_object_member(&record->head, "state");
@@ -305,7 +326,7 @@ static void read_attempts(const struct message_record *record, struct message *m
 static struct message *read_new_message(struct message_store *store,
                                         const struct message_record *record, struct span id)
 {
-    uint8_t from_room[TEXT_ROOM_BYTES], to_room[TEXT_ROOM_BYTES];
+    uint8_t from_room[TEXT_ROOM_BYTES], to_room[TEXT_ROOM_BYTES], room[ARCHETYPES_ROOM_BYTES];
     struct span from = head_text(record, "from", from_room, PEER_ID_MAX_BYTES);
     struct span to = head_text(record, "to", to_room, PEER_ID_MAX_BYTES);
     uint64_t written_ms, origin;
@@ -317,6 +338,7 @@ static struct message *read_new_message(struct message_store *store,
         message_add(store, id, letter_with_text(from, to, record->data), written_ms, origin);
     struct span token_id = head_text(record, "token", from_room, sizeof message->token_id - 1);
     memcpy(message->token_id, token_id.data, token_id.len);
+    recipient_attach(message, head_archetypes(record, room));
     return message;
 }
 
@@ -360,7 +382,7 @@ static bool read_update(struct message_store *store, const struct message_record
 
 static bool apply_record(struct message_store *store, const struct message_record *record)
 {
-    uint8_t room[TEXT_ROOM_BYTES];
+    uint8_t room[TEXT_ROOM_BYTES], list_room[ARCHETYPES_ROOM_BYTES];
     struct span text;
     uint64_t gone_ms, cluster_id;
 
@@ -374,7 +396,9 @@ static bool apply_record(struct message_store *store, const struct message_recor
     if (text.len == 0 || !head_number(record, "gone", &gone_ms))
         return false;
     receiver_gone(store, text, gone_ms);
-    receiver_find(store, text)->is_changed = false;
+    struct receiver *receiver = receiver_get(store, text);
+    recipient_remember(receiver, head_archetypes(record, list_room));
+    receiver->is_changed = false;
     return true;
 }
 

@@ -11,7 +11,8 @@
  *
  * A queued message or an update may also have "delivered":true and "attempts":N, and a queued
  * message the id of its sender's access token in "token". A finished one may have "heard":true, or
- * "deleted":true, which comes with "failed":true if it was rejected too often.
+ * "deleted":true, which comes with "failed":true if it was rejected too often. A queued message
+ * and a name may have "archetypes" (recipient.h).
  *
  * After a rollback, 1.3.0 reads the same file, and rewrites it without the members and records that
  * it does not know. So any new member must be optional. It must also come before "data".

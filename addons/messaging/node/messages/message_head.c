@@ -13,6 +13,31 @@
 #define FLAG_MORE    1
 #define RETRY_MARKER 0 /* in place of the length of an id, which is never empty */
 
+/* The recipient's archetypes follow their message, as the data of an entry with this header. Its id
+ * is a line feed, so release 1.11.0 skips the entry as an invalid message. */
+static const uint8_t archetypes_header[2 + 8 + 8 + 1 + 1] = {1, '\n'};
+
+static void put_archetypes(struct buffer *out, struct span archetypes)
+{
+    if (archetypes.len == 0)
+        return;
+    buffer_add(out, archetypes_header, sizeof archetypes_header);
+    bytes_put_text(out, archetypes, 4);
+}
+
+static struct span take_archetypes(struct bytes_reader *reader)
+{
+    struct bytes_reader ahead = *reader;
+    struct span header = bytes_take(&ahead, sizeof archetypes_header);
+    struct span archetypes = bytes_take_text(&ahead, 4);
+
+    if (archetypes.len == 0 ||
+        !span_equal(header, span_of(archetypes_header, sizeof archetypes_header)))
+        return span_of("", 0);
+    *reader = ahead;
+    return archetypes;
+}
+
 static void put_id_and_origin(struct buffer *out, const struct message_head *head)
 {
     assert(head->id.len > 0 && head->id.len <= UINT8_MAX);
@@ -82,6 +107,7 @@ void message_batch_add(struct buffer *out, const struct message_head *head, stru
     bytes_put_text(out, head->from, 1);
     bytes_put_text(out, head->token_id, 1);
     bytes_put_text(out, data, 4);
+    put_archetypes(out, head->archetypes);
 }
 
 bool message_batch_read(struct span text, struct message_batch *batch)
@@ -105,5 +131,6 @@ bool message_batch_next(struct message_batch *batch, struct message_head *head, 
     head->from = bytes_take_text(&batch->messages, 1);
     head->token_id = bytes_take_text(&batch->messages, 1);
     *data = bytes_take_text(&batch->messages, 4);
+    head->archetypes = take_archetypes(&batch->messages);
     return !batch->messages.is_short;
 }

@@ -24,6 +24,7 @@ struct message_head {
     bool is_direct;        /* it was decoded from the header of a direct message */
     /* The sender, only in batches; and the id of its access token, or an empty span. */
     struct span from, token_id;
+    struct span archetypes; /* of the recipient (recipient.h); only in batches, and may be empty */
     struct message_retry retry;
 };
 

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "addons/messaging/node/messages/delivery.h"
+#include "addons/messaging/node/messages/recipient.h"
 #include "base/mem.h"
 #include "node/registry/api/api_command.h"
 
@@ -169,6 +170,7 @@ struct message *message_admit(struct api *api, struct receiver *receiver,
         message_add(store, head->id, letter_with_text(head->from, receiver_name(receiver), data),
                     head->written_ms, head->origin);
     receiver->is_unsettled = true;
+    recipient_attach(message, head->archetypes);
     message_tie(api, message, head->token_id);
     return message;
 }

@@ -19,6 +19,28 @@ void message_note_add(struct buffer *out, enum message_outcome outcome, struct s
     bytes_put_text(out, id, 1);
 }
 
+/* Each archetype looks like an unknown outcome of an unknown message, which release 1.11.0 skips.
+ */
+void message_note_add_archetypes(struct buffer *out, struct span archetypes)
+{
+    while (archetypes.len > 0) {
+        bytes_put_number(out, NOTE_ARCHETYPES_MARKER, 1);
+        bytes_put_text(out, take_until(&archetypes, '\n'), 1);
+    }
+}
+
+void message_note_take_archetypes(struct message_note *note, struct buffer *archetypes)
+{
+    struct bytes_reader *reader = &note->entries;
+
+    while (!reader->is_short && reader->rest.len > 0 &&
+           reader->rest.data[0] == NOTE_ARCHETYPES_MARKER) {
+        (void)bytes_take_number(reader, 1);
+        buffer_add_span(archetypes, bytes_take_text(reader, 1));
+        buffer_add_text(archetypes, "\n");
+    }
+}
+
 bool message_note_read(struct span text, struct message_note *note)
 {
     struct bytes_reader *reader = &note->entries;

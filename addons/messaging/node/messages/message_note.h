@@ -14,7 +14,9 @@ enum {
     NOTE_REPORT = 249,  /* says what became of them */
 };
 
-#define NOTE_RETRY_MARKER 255 /* in place of an outcome */
+/* In place of an outcome. */
+#define NOTE_ARCHETYPES_MARKER 254
+#define NOTE_RETRY_MARKER      255
 
 enum {
     INQUIRY_OPENS = 1,  /* the receiver has just opened a mailbox on the asking node */
@@ -53,6 +55,9 @@ struct message_note {
 
 void message_note_begin(struct buffer *, const struct message_note *);
 void message_note_add(struct buffer *, enum message_outcome, struct span id);
+/* The receiver's archetypes (recipient.h) come before a report's other entries. */
+void message_note_add_archetypes(struct buffer *, struct span archetypes);
+void message_note_take_archetypes(struct message_note *, struct buffer *archetypes);
 /* Returns false if the text is another kind of note. In NOTE_COPIES, `entries` is a batch. */
 bool message_note_read(struct span text, struct message_note *);
 /* Returns false at the end. An outcome from a later release is returned as MESSAGE_OUTCOME_NONE. */

@@ -41,6 +41,7 @@ static void receiver_free(struct message_store *store, struct receiver *receiver
     TAILQ_REMOVE(&store->receivers, receiver, next);
     store->receiver_count--;
     store->name_counts[receiver->is_only_sender] -= receiver->gone_ms != 0;
+    blob_release(receiver->archetypes);
     mem_free(receiver);
 }
 
@@ -337,6 +338,8 @@ static void message_leave(struct message_store *store, struct message *message)
     message->hold = NULL;
     mem_free(message->legacy_id);
     message->legacy_id = NULL;
+    blob_release(message->archetypes);
+    message->archetypes = NULL;
     message_apply(store, message, ON_HOME_LOST);
     store->count--;
     TAILQ_REMOVE(&receiver->messages, message, next);

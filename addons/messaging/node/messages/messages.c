@@ -5,6 +5,7 @@
 #include "addons/messaging/node/messages/delivery.h"
 #include "addons/messaging/node/messages/message_file.h"
 #include "addons/messaging/node/messages/message_key.h"
+#include "addons/messaging/node/messages/recipient.h"
 #include "addons/messaging/node/messages/switched_off.h"
 #include "base/mem.h"
 #include "node/registry/api/api_command.h"
@@ -84,11 +85,15 @@ void messages_on_update(struct api *api, const struct gossip_event *event,
      * where the names would only evict each other. */
     bool is_new =
         event->kind == GOSSIP_EVENT_PEER_UP && view_peer_count(&api->view) <= LIVE_NAMES_MAX;
-    if ((is_down || is_new) && !is_unlisted(record->peer.archetypes, record->peer.archetype_count))
-        receiver_gone(&messages->store, peer_id, messages_wall_ms(api));
-    struct receiver *receiver = receiver_find(&messages->store, peer_id);
+    bool is_remembered =
+        (is_down || is_new) && !is_unlisted(record->peer.archetypes, record->peer.archetype_count);
+    struct receiver *receiver = is_remembered ? receiver_get(&messages->store, peer_id)
+                                              : receiver_find(&messages->store, peer_id);
     if (receiver == NULL)
         return;
+    recipient_follow(&messages->store, receiver, record);
+    if (is_remembered)
+        receiver_gone(&messages->store, peer_id, messages_wall_ms(api));
     mailbox_on_update(api, receiver, is_down ? NULL : record);
     transfer_follow(api, receiver);
     if (!is_down)

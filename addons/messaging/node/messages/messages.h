@@ -135,13 +135,18 @@ struct mailbox_reader {
 void mailbox_open(struct api *, struct gossip_registration *listing, struct span shown);
 /* Returns true if the peer's record is one that reading a mailbox creates. */
 bool mailbox_is_listing(const struct view_peer *);
+bool mailbox_record_is_listing(const struct record *);
 /* Calls reader->wake as soon as the peer has an unread message, or at `until_ms` if there is none.
  * Call mailbox_open first. */
 void mailbox_wait(struct api *, struct span peer_id, struct mailbox_reader *, uint64_t until_ms);
 void mailbox_leave(struct mailbox_reader *);
 /* Returns the message after `last` in the peer's mailbox, or the oldest one if `last` is NULL.
- * Returns NULL at the end. Skips messages that a connection has got. */
-struct message *mailbox_next(const struct api *, struct span peer_id, const struct message *last);
+ * Returns NULL at the end. Skips messages that a connection has got, and those whose recipient the
+ * reader's permit does not cover (recipient.h). */
+struct message *mailbox_next(const struct api *, struct span peer_id, struct permit permit,
+                             const struct message *last);
+#define ANY_READER ((struct permit){0})
+struct permit mailbox_reader_permit(const struct api *, const struct mailbox_reader *);
 /* For a reader that is being woken: returns the number of further messages that mailbox_next does
  * not return, because they are still on the peer's home node. */
 size_t mailbox_rest_count(const struct api *, struct span peer_id);

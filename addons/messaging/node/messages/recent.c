@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "addons/messaging/node/messages/messages.h"
+#include "addons/messaging/node/messages/recipient.h"
 #include "base/mem.h"
 
 static void lease_of(const struct api *api, struct span peer_id,
@@ -27,6 +28,7 @@ static void recent_drop_oldest(struct recent *recent)
     TAILQ_REMOVE(&recent->messages, oldest, next);
     recent->bytes -= letter_size(oldest->letter) + MESSAGE_MORE_BYTES;
     letter_release(oldest->letter);
+    blob_release(oldest->archetypes);
     mem_free(oldest);
 }
 
@@ -37,6 +39,7 @@ void recent_add(struct api *api, const struct message *message)
 
     memcpy(one->id, message->id, sizeof one->id);
     one->letter = letter_retain(message->letter);
+    one->archetypes = message->archetypes != NULL ? blob_retain(message->archetypes) : NULL;
     one->written_ms = message->written_ms;
     one->read_ms = api->http.now_ms;
     lease_of(api, letter_to(one->letter), one->token_hash);
@@ -47,18 +50,20 @@ void recent_add(struct api *api, const struct message *message)
 }
 
 /* What a peer has read under a lease token is not shown to whoever takes its name later. */
-static bool is_for(const struct recent_message *one, struct span peer_id, const uint8_t *lease)
+static bool is_for(const struct recent_message *one, struct span peer_id, struct permit permit,
+                   const uint8_t *lease)
 {
     static const uint8_t none[LEASE_TOKEN_HASH_BYTES];
 
     return span_equal(letter_to(one->letter), peer_id) &&
+           recipient_is_covered(permit, peer_id, one->archetypes) &&
            (memcmp(one->token_hash, none, sizeof none) == 0 ||
             memcmp(one->token_hash, lease, sizeof none) == 0);
 }
 
 const struct recent_message *recent_next(const struct api *api, struct span peer_id,
-                                         const struct recent_message *last, size_t count,
-                                         size_t bytes)
+                                         struct permit permit, const struct recent_message *last,
+                                         size_t count, size_t bytes)
 {
     const struct recent_message *one, *first = NULL;
     uint8_t lease[LEASE_TOKEN_HASH_BYTES];
@@ -66,12 +71,12 @@ const struct recent_message *recent_next(const struct api *api, struct span peer
 
     lease_of(api, peer_id, lease);
     if (last != NULL) {
-        while ((last = TAILQ_NEXT(last, next)) != NULL && !is_for(last, peer_id, lease))
+        while ((last = TAILQ_NEXT(last, next)) != NULL && !is_for(last, peer_id, permit, lease))
             continue;
         return last;
     }
     TAILQ_FOREACH_REVERSE(one, &messages_of(api)->recent.messages, recent_queue, next) {
-        if (!is_for(one, peer_id, lease))
+        if (!is_for(one, peer_id, permit, lease))
             continue;
         total += letter_size(one->letter);
         if (count-- == 0 || (first != NULL && total > bytes))

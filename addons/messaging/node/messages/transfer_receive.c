@@ -7,6 +7,7 @@
 
 #include "addons/messaging/node/messages/delivery.h"
 #include "addons/messaging/node/messages/message_key.h"
+#include "addons/messaging/node/messages/recipient.h"
 #include "base/mem.h"
 #include "base/text.h"
 
@@ -25,7 +26,7 @@ static bool is_valid(const struct api *api, const struct message_head *head, str
     return text_is_clean(head->id, 0, TOKEN_TEXT_BYTES - 1) &&
            text_is_clean(head->from, 1, PEER_ID_MAX_BYTES) &&
            text_is_clean(head->token_id, 0, CLAIMS_ID_SIZE - 1) &&
-           checked_text_is_json(&api->checked, data);
+           recipient_is_valid(head->archetypes) && checked_text_is_json(&api->checked, data);
 }
 
 /* Returns NULL, after asking `source` to hold the message back, if there is no room for it. */

@@ -47,7 +47,7 @@ Test(inbox, a_script_that_has_waited_gets_the_message)
     time_passes(MCP_PROMPT_MS + 1);
     kai_gets("\"the reply\"");
     cr_assert(says(text_in(waiting), "> the reply"));
-    cr_assert_null(mailbox_next(&stage->api, span_of_text("kai"), NULL));
+    cr_assert_null(mailbox_next(&stage->api, span_of_text("kai"), ANY_READER, NULL));
 }
 
 Test(inbox, a_script_that_disconnects_consumes_nothing)
@@ -169,11 +169,12 @@ Test(inbox, a_long_message_is_read_in_full_and_again_as_recent)
         kai_gets(json);
         buffer_init(&all, SIZE_MAX);
         do {
-            cr_assert_not_null(mailbox_next(&stage->api, span_of_text("kai"), NULL), "seed %u",
-                               seed);
+            cr_assert_not_null(mailbox_next(&stage->api, span_of_text("kai"), ANY_READER, NULL),
+                               "seed %u", seed);
             collect(&all, result = kai_reads());
         } while (count_of(result, "This message continues.") > 0);
-        cr_assert_null(mailbox_next(&stage->api, span_of_text("kai"), NULL), "seed %u", seed);
+        cr_assert_null(mailbox_next(&stage->api, span_of_text("kai"), ANY_READER, NULL), "seed %u",
+                       seed);
         expect_same(&all, &text, seed);
         all = recent_text();
         expect_same(&all, &text, seed);

@@ -61,13 +61,14 @@ Test(mcp, an_agent_reads_a_message_once)
     cr_assert(tells("kai", "read_messages", "{}", "From mia, 0 s ago:\\n> Hi \xc3\xa9"));
     cr_assert(tells("mia", "send_message", "{\"to\":\"kai\",\"text\":\"Hi\"}",
                     "kai has received the message"));
-    const struct message *message = mailbox_next(&stage->api, span_of_text("kai"), NULL);
+    const struct message *message =
+        mailbox_next(&stage->api, span_of_text("kai"), ANY_READER, NULL);
     char name[64], ids[64];
     snprintf(ids, sizeof ids, "\"_meta\":{\"aurora/messages\":[\"%s\"]}", message->id);
     cr_assert(tells("kai", "read_messages", "{}", ids));
     cr_assert(tells("mia", "send_message", "{\"to\":\"kai\",\"text\":\"Hi\"}",
                     "kai has received the message"));
-    message = mailbox_next(&stage->api, span_of_text("kai"), NULL);
+    message = mailbox_next(&stage->api, span_of_text("kai"), ANY_READER, NULL);
     snprintf(name, sizeof name, "kai?had=%s", message->id);
     cr_assert_eq(count_of(answer_heard(called(name, "list_peers", "{}")), "new message"), 0U);
     struct http_conn *again = called("kai", "read_messages", "{}");
@@ -161,7 +162,8 @@ Test(mcp, a_long_answer_comes_in_messages_that_may_go_to_another_node)
     size_t len = job->answer.len;
     frame_say_text(worker, "{\"type\":\"result\",\"job\":1,\"data\":\"end\"}");
     turn();
-    while ((message = mailbox_next(&stage->api, span_of_text("kai"), message)) != NULL) {
+    while ((message = mailbox_next(&stage->api, span_of_text("kai"), ANY_READER, message)) !=
+           NULL) {
         struct span data = letter_text(message->letter), text;
         uint8_t *room = mem_resize(NULL, data.len);
 
@@ -343,7 +345,7 @@ Test(mcp, an_agent_learns_what_became_of_its_message)
     receiver_gone(&messages_of(&stage->api)->store, span_of_text("mia"), stage->wall_ms);
     const char *said = text_in(called("kai", "send_message", "{\"to\":\"mia\",\"text\":\"Hi\"}"));
     (void)called("mia", "list_peers", "{}");
-    const char *id = mailbox_next(&stage->api, span_of_text("mia"), NULL)->id;
+    const char *id = mailbox_next(&stage->api, span_of_text("mia"), ANY_READER, NULL)->id;
     snprintf(words, sizeof words, "queued for up to 7 days. The message ID is \"%s\".", id);
     cr_assert(says(said, words));
     calls_time_out();

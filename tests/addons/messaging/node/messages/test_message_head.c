@@ -93,6 +93,30 @@ Test(message_head, a_batch_has_the_bytes_of_the_protocol_and_is_refused_if_cut)
     }
 }
 
+Test(message_head, archetypes_follow_their_message_as_an_entry_of_their_own)
+{
+    static const char whole[] = "\x03\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0"
+                                "\x02m1\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\x02{}"
+                                "\x01\n\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\x04web\n"
+                                "\x02m2\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\x02{}";
+    struct message_head head = {.id = span_of_text("m1"), .archetypes = span_of_text("web\n")};
+    struct span data = span_of_text("{}");
+    struct message_batch batch = {0};
+    struct buffer text;
+
+    buffer_init(&text, SIZE_MAX);
+    message_batch_begin(&text, &batch);
+    message_batch_add(&text, &head, data);
+    message_batch_add(&text, &(struct message_head){.id = span_of_text("m2")}, data);
+    cr_assert(span_equal(buffer_span(&text), span_of(whole, sizeof whole - 1)));
+    cr_assert(message_batch_read(buffer_span(&text), &batch));
+    cr_assert(message_batch_next(&batch, &head, &data));
+    cr_assert(span_equal(head.archetypes, span_of_text("web\n")));
+    cr_assert(message_batch_next(&batch, &head, &data) && head.archetypes.len == 0);
+    cr_assert(!message_batch_next(&batch, &head, &data) && !batch.messages.is_short);
+    buffer_free(&text);
+}
+
 Test(message_head, a_report_has_the_bytes_of_the_protocol_and_may_have_later_outcomes)
 {
     static const char whole[] = "\xf9\x02\0\0\0\0\0\0\0\x07\0\0\0\0\0\0\0\x08"
