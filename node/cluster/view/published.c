@@ -81,7 +81,7 @@ bool published_is_site_server(const struct view_peer *peer)
 /* --- Following the sites --- */
 
 /* A static service's metadata has only strings, and no escapes. */
-static void names_collect(const struct view *view, struct buffer *names)
+static void published_collect(const struct view *view, struct buffer *names)
 {
     const struct view_archetype *sites = view_archetype_find(view, span_of_text(ARCHETYPE_SITE));
     struct peer_order_place place = {0, 0};
@@ -129,7 +129,7 @@ void published_update(struct view *view)
     if (!published->is_stale)
         return;
     published->is_stale = false;
-    names_collect(view, &published->names);
+    published_collect(view, &published->names);
     bool is_same = span_equal(buffer_span(&before), buffer_span(&published->names));
     buffer_free(&before);
     if (is_same)

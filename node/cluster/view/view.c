@@ -5,9 +5,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "base/ascii.h"
 #include "base/mem.h"
-#include "crypto/hash.h"
 #include "crypto/key.h"
 #include "gossip/records/view_digest.h"
 #include "gossip/wire/peer_health.h"
@@ -20,52 +18,6 @@
 #include "node/system/clock.h"
 #include "node/system/unlisted.h"
 
-uint64_t view_hash(const struct view *view, struct span text)
-{
-    return hash_short(text.data, text.len, view->hash_key);
-}
-
-/* --- Detecting changes --- */
-
-static unsigned view_part_of(const struct view *view, struct span name)
-{
-    uint8_t lower[PEER_ARCHETYPE_MAX_BYTES];
-
-    if (name.len == 0 || name.len > sizeof lower) /* a canonical name can be longer */
-        return view_hash(view, name) % VIEW_PARTS;
-    for (size_t i = 0; i < name.len; i++)
-        lower[i] = ascii_lower(name.data[i]);
-    return view_hash(view, span_of(lower, name.len)) % VIEW_PARTS;
-}
-
-struct view_stamp view_stamp_of(const struct view *view, struct span archetype)
-{
-    unsigned part = archetype.len > 0 ? view_part_of(view, archetype) : VIEW_PARTS;
-
-    return (struct view_stamp){part, view->generation};
-}
-
-bool view_is_unchanged(const struct view *view, struct view_stamp moment)
-{
-    assert(moment.part <= VIEW_PARTS);
-    return view->changed[moment.part] <= moment.generation;
-}
-
-/* Invalidates cached answers about the archetype, and updates its place among the largest. */
-static void archetype_changed(struct view *view, struct view_archetype *archetype)
-{
-    view->changed[archetype->part] = view->generation;
-    if (!span_equal(archetype->name, span_of_text(ARCHETYPE_UNLISTED)))
-        archetype_order_update(&view->archetypes, archetype);
-}
-
-void view_invalidate(struct view *view)
-{
-    view->generation++;
-    for (size_t i = 0; i <= VIEW_PARTS; i++)
-        view->changed[i] = view->generation;
-}
-
 char *view_digest_text(const struct view *view, char out[VIEW_DIGEST_SIZE])
 {
     number_to_hex(view->digest[0], out);
@@ -74,6 +26,14 @@ char *view_digest_text(const struct view *view, char out[VIEW_DIGEST_SIZE])
 }
 
 /* --- Archetypes --- */
+
+/* Invalidates cached answers about the archetype, and updates its place among the largest. */
+static void archetype_changed(struct view *view, struct view_archetype *archetype)
+{
+    view->changed[archetype->part] = view->generation;
+    if (!span_equal(archetype->name, span_of_text(ARCHETYPE_UNLISTED)))
+        archetype_order_update(&view->archetypes, archetype);
+}
 
 /* Adds a peer to an index. Peers that were saved before a restart arrive all at once, so they are
  * only collected at first, and sorted together later. */
@@ -87,33 +47,6 @@ static void order_add(const struct view *view, struct peer_order *order, uint32_
         peer_order_add(order, reference);
 }
 
-static struct view_archetype *archetype_hashed(const struct view *view, uint64_t hash,
-                                               struct span name)
-{
-    struct view_archetype *archetype;
-
-    TABLE_FOREACH(archetype, &view->by_archetype, hash)
-        if (span_equal(archetype->name, name))
-            return archetype;
-    return NULL;
-}
-
-struct view_archetype *view_archetype_find(const struct view *view, struct span name)
-{
-    return archetype_hashed(view, view_hash(view, name), name);
-}
-
-const struct view_archetype *view_archetype_next(const struct view *view, size_t *at)
-{
-    while (*at < view->by_archetype.capacity) {
-        const struct view_archetype *archetype = view->by_archetype.slots[(*at)++].item;
-
-        if (archetype != NULL && !span_equal(archetype->name, span_of_text(ARCHETYPE_UNLISTED)))
-            return archetype;
-    }
-    return NULL;
-}
-
 size_t view_peer_count(const struct view *view)
 {
     return view->peers.count - view->unlisted_count;
@@ -121,20 +54,19 @@ size_t view_peer_count(const struct view *view)
 
 static struct view_archetype *archetype_open(struct view *view, struct span name)
 {
-    uint64_t hash = view_hash(view, name);
-    struct view_archetype *archetype = archetype_hashed(view, hash, name);
+    struct view_archetype *archetype = view_archetype_find(view, name);
 
     if (archetype != NULL)
         return archetype;
     archetype = mem_alloc(sizeof *archetype + name.len);
     memcpy(archetype + 1, name.data, name.len);
     archetype->name = span_of(archetype + 1, name.len);
-    archetype->hash = hash;
-    archetype->part = view_part_of(view, name);
+    archetype->hash = view_hash(view, name);
+    archetype->part = view_stamp_of(view, name).part;
     LIST_INSERT_HEAD(&view->by_part[archetype->part], archetype, same_part);
     archetype->peers.cells = &view->cells;
     view_names_add_archetype(view, archetype);
-    table_add(&view->by_archetype, hash, archetype);
+    table_add(&view->by_archetype, archetype->hash, archetype);
     visitor_index_on_archetype(view, name, 1);
     return archetype;
 }

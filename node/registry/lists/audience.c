@@ -5,7 +5,7 @@
 #include "node/cluster/known_services.h"
 
 /* A service that has no instance counts too, or a visitor would get its traffic in an outage. */
-static bool is_service(const struct api *api, struct span name)
+static bool archetype_is_service(const struct api *api, struct span name)
 {
     const struct view_archetype *archetype = view_archetype_find(&api->view, name);
 
@@ -21,7 +21,7 @@ static bool names_service(const struct api *api, enum query_kind kind)
 
     for (size_t i = 0; i < query->archetype_count; i++)
         if ((kind == QUERY_WATCH || visitor_index_find(&api->view, query->archetypes[i]) != NULL) &&
-            is_service(api, query->archetypes[i]))
+            archetype_is_service(api, query->archetypes[i]))
             return true;
     return false;
 }

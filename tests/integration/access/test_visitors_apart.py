@@ -113,8 +113,8 @@ def test_lists_merge_the_peers_of_visitors_and_of_the_operator(cluster: Cluster)
         assert ids(get("/discover?archetype=pepino")) == names
         cursor = get("/v1/peers?archetype=pepino&limit=3").json()["cursor"]
         assert ids(get(f"/v1/peers?archetype=pepino&cursor={cursor}")) == names[3:]
-        sampled = {name for _ in range(60) for name in ids(get("/v1/peers?archetype=pepino&sample=3"))}
-        assert sampled == set(names)
+        samples = [ids(get("/v1/peers?archetype=pepino&sample=3")) for _ in range(60)]
+        assert {name for sample in samples for name in sample} == set(names)
     assert site.node.get("/v1/archetypes").json() == {
         "archetypes": [{"name": "pepino", "peers": 7}], "count": 1}  # fmt: skip
 
@@ -178,8 +178,8 @@ def seen_by(visitor: Visitor, names: list[str]) -> list[Any]:
     """Returns the responses that could reveal these peers, or their archetypes."""
     lists = ["/discover", "/v1/peers", "/v1/peers?sample=9", "/v1/peers?hidden=true",
              "/v1/peers?sort=registered_at", "/v1/peers?contains=shop",
-             "/discover?archetype=shop&serving=true",
-             *(f"/discover?archetype={name}" for name in ("shop", "Shop", "office", "aurora-order"))]
+             "/discover?archetype=shop&serving=true", "/discover?archetype=aurora-order",
+             *(f"/discover?archetype={name}" for name in ("shop", "Shop", "office"))]
     responses = [visitor.request("GET", path) for path in lists]
     seen = [(each.json()["peers"], each.json()["count"], each.headers.get("ETag"),
              each.headers.get("X-Aurora-Warning")) for each in responses]  # fmt: skip

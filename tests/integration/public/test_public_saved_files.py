@@ -66,8 +66,9 @@ def test_publish_peers_becomes_names_only_on_the_first_host(saved: Path, is_invi
              {"archetypes": [], "peer_id": "a b"}]  # fmt: skip
     services = [{"name": "down", "expected": 1}, {"name": "primary"}]
     listed = json.dumps({"peers": peers, "services": services})
-    stubs = "".join(f"{name}() {{ :; }}; " for name in ("node_validate", "node_write", "node_block",
-                                                       "unit_control", "settings_save"))  # fmt: skip
-    assert output_of(saved, f"""source "$HERE/published.bash"; {stubs} aurora() {{ echo '{listed}'; }}
+    effects = ("node_validate", "node_write", "node_block", "unit_control", "settings_save")
+    stubs = "".join(f"{name}() {{ :; }}; " for name in effects)
+    script = f"""source "$HERE/published.bash"; {stubs} aurora() {{ echo '{listed}'; }}
         publish_peers=yes is_invited={is_invited}; published_convert >/dev/null
-        echo "$publish|$publish_peers" """) == f"{published}|"
+        echo "$publish|$publish_peers" """
+    assert output_of(saved, script) == f"{published}|"

@@ -64,3 +64,14 @@ def test_publish_peers_keeps_the_services_of_the_upgrades_time(tmp_path: Path) -
         host.do(INSTALLER)
         host.public("up")
         wait_seen(lab, "game")
+
+
+def test_upgrade_names_the_services_only_of_a_node_with_visitors(tmp_path: Path) -> None:
+    with public_lab(tmp_path) as lab:
+        host = lab.installed_host()
+        add_service(host, "payroll")
+        assert "payroll" not in host.sh(f"{INSTALLER} 2>&1")
+        host.sh("echo 'access = all' >>/etc/aurora/node.conf && systemctl restart aurora && "
+                "aurora status --wait && aurora token new --can read --can public --for 9d")
+        output = host.sh(f"{INSTALLER} 2>&1")
+        assert "these services: payroll\n" in output and "meta.publish=" in output
