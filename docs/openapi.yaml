@@ -1585,7 +1585,7 @@ components:
     Forbidden:
       description: >-
         The access token lacks a permission, the lease token is wrong, a self-certifying ID lacks a valid signature, or
-        --cors-origin does not allow the request's origin
+        the node does not answer the page's origin (--cors-origin) or the browser's host name (--http-url)
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     NotFound:
       description: The resource does not exist

@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # demo.sh - runs a cluster of three nodes with sample peers on this machine (`make run`)
 #
-# Starts three nodes, registers a peer with each, shows that every node finds all of them, and runs
-# until Ctrl-C. Environment variables:
+# Starts three nodes, registers a peer with each, shows that every node finds all of them, and
+# serves the example pages until Ctrl-C. Environment variables:
 #   ONCE=1       exit after these checks, with status 0 or 1
 #   ANY_PORTS=1  use free ports instead of the default ones
 #   EVERY=60     seconds between heartbeats
@@ -19,7 +19,7 @@ urls=()
 stop_all() {
     trap - EXIT INT TERM
     [ "$(readlink "$build/demo")" != "$folder" ] || rm -f "$build/demo"
-    kill $(jobs -p) 2>/dev/null || true # the nodes, and `sleep`
+    kill $(jobs -p) 2>/dev/null || true # the nodes, the pages' server, and `sleep`
     wait
     rm -rf "$folder"
 }
@@ -81,16 +81,14 @@ within() {
 }
 
 # Starts a node. setpriv makes the kernel stop it when this script ends, even if the script is
-# killed. --cors-origin null allows clients/examples/hello.html to register a peer when it is opened
-# as a local file.
+# killed.
 start_node() {
     local name=$1 gossip=$2 http=$3
     shift 3
     mkdir -p "$folder/$name"
     setpriv --pdeathsig TERM "$build/aurora-node" --name "$name" --cluster demo \
         --bind "127.0.0.1:$gossip" --http "127.0.0.1:$http" --data "$folder/$name" \
-        --key-file "$folder/cluster.key" --cors-origin null "$@" \
-        >"$folder/$name.log" 2>&1 &
+        --key-file "$folder/cluster.key" "$@" >"$folder/$name.log" 2>&1 &
     pids+=($!)
     within 10 test -s "$folder/$name/ports.json" || fail "$name did not start"
     urls+=("http://$(port_of "$folder/$name" http)")
@@ -151,9 +149,15 @@ echo "Every node now lists all three peers. Here is the list from ${names[1]}:"
 
 # `aurora` finds the demo's nodes through this link.
 ln -sfn "$folder" "$build/demo"
+pages_port=4783
+[ -z "${ANY_PORTS:-}$(first_busy tcp $pages_port)" ] || pages_port=0
+setpriv --pdeathsig TERM python3 "$(dirname "$0")/demo_pages.py" $pages_port "${urls[@]}" \
+    >"$folder/pages.url" 2>"$folder/pages.log" &
+within 30 test -s "$folder/pages.url" || fail "cannot serve the pages: $(<"$folder/pages.log")"
 cat <<TEXT
 
-Open this in a browser:  ${urls[0]}/#try
+Open this in two windows:  $(<"$folder/pages.url")/room.html
+Or try the web console:    ${urls[0]}/#try
 
 Or try these commands in another terminal:
   curl --noproxy '*' '${urls[1]}/discover?archetype=printer'
@@ -166,9 +170,6 @@ if [ -n "$busy_port" ]; then
     echo "  ${urls[*]}"
 fi
 cat <<TEXT
-
-These nodes run with --cors-origin null, so that clients/examples/hello.html works when opened as a
-file. Any website can pretend to be a local file, so websites that you visit can also use them.
 
 Logs: $folder/*.log
 Ctrl-C stops all three nodes.

@@ -320,22 +320,39 @@ static_assert(CONFIG_PREFIXES_MAX <= API_PREFIXES_MAX, "room for the prefixes");
 
 static struct origin_names origin_names_of(const struct http_options *options)
 {
-    const struct node_config *config = options->config;
-    bool names_a_site = config->has_cors_origin && strcmp(config->cors_origin, "null") != 0;
     struct origin_names names = {
         .port = options->http[0].port,
         .host_name = options->host_name,
         .own_url = options->http_url,
-        .is_local = config->access == ACCESS_OPEN && !names_a_site,
     };
 
-    for (size_t i = 0; i < config->http_count; i++) {
-        if (net_is_loopback(&options->http[i]))
-            continue;
-        names.port = 0;
-        names.is_local = false;
-    }
+    for (size_t i = 0; i < options->config->http_count; i++)
+        if (!net_is_loopback(&options->http[i]))
+            names.port = 0;
     return names;
+}
+
+/* `aurora public` gives its node the static service site-HOST, and the URL https://HOST. */
+static bool is_public_site(const struct node_config *config)
+{
+    const char *slash = strrchr(config->http_url, '/'), *text = config->services.texts;
+    char error[SERVICE_ERROR_BYTES];
+    struct service service;
+
+    if (slash == NULL || config->access != ACCESS_ALL)
+        return false;
+    for (size_t i = 0; i < config->services.count; i++, text += strlen(text) + 1)
+        if (service_read(&service, text, error) && strncmp(service.id, "site-", 5) == 0 &&
+            strcmp(service.id + 5, slash + 1) == 0)
+            return true;
+    return false;
+}
+
+static const char *allowed_origins_of(const struct node_config *config)
+{
+    if (config->has_cors_origin)
+        return config->cors_origin;
+    return config_is_open_to_network(config) || is_public_site(config) ? "*" : "";
 }
 
 static struct api_options api_options_of(const struct http_options *options)
@@ -350,7 +367,7 @@ static struct api_options api_options_of(const struct http_options *options)
     out.config_path = config->file;
     out.http_url = options->http_url;
     out.prefix_count = config->http_prefix_count;
-    out.cors_origin = config->cors_origin;
+    out.cors_origin = allowed_origins_of(config);
     out.has_pages = config->has_pages;
     out.knows_proxies = config->knows_proxies;
     out.takes_over_checks = config->takes_over_checks;

@@ -46,6 +46,7 @@ static const struct known_header {
     ONCE(HEADER_ORIGIN, "Origin"),
     ONCE(HEADER_FETCH_SITE, "Sec-Fetch-Site"),
     LIST(HEADER_PURPOSE, "Sec-Purpose"),
+    LIST(HEADER_PRIORITY, "Priority"),
     LIST(HEADER_USER_AGENT, "User-Agent"),
     LIST(HEADER_FORWARDED_FOR, "X-Forwarded-For"),
     LIST(HEADER_FORWARDED, "Forwarded"),

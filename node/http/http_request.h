@@ -38,6 +38,7 @@ enum http_header {
     HEADER_ORIGIN,
     HEADER_FETCH_SITE,
     HEADER_PURPOSE,
+    HEADER_PRIORITY, /* only used to detect a browser */
     HEADER_USER_AGENT,
     HEADER_FORWARDED_FOR,
     HEADER_FORWARDED,

@@ -15,7 +15,7 @@
 #include "node/registry/api/api_answer.h"
 #include "node/registry/api/json_body.h"
 #include "node/registry/api/link_page.h"
-#include "node/registry/api/origin.h"
+#include "node/registry/api/origin_refusal.h"
 #include "node/registry/api/overload.h"
 #include "node/registry/api/presync_request.h"
 #include "node/registry/api/visitor.h"
@@ -288,38 +288,7 @@ static bool query_is_fine(struct api *api, const struct route *route, const stru
 
 /* --- Dispatch --- */
 
-/* Returns true if a browser's preflight asks for a method that may change data. */
-static bool preflight_is_for_change(const struct http_request *request)
-{
-    struct span method = request->headers[HEADER_PREFLIGHT_METHOD];
-
-    return method.len > 0 && !span_equal(method, span_of_text("GET")) &&
-           !span_equal(method, span_of_text("HEAD"));
-}
-
-/* Value of Access-Control-Allow-Origin for refused preflights. The browser's console shows only
- * this value, so it contains a hint for the developer. It must not be a valid origin or a list, so
- * it has no spaces or commas. */
-#define PREFLIGHT_HINT "other-sites-may-only-read;see--cors-origin"
-
-static void refuse_preflight(struct api *api, struct http_exchange *exchange, const char *refusal)
-{
-    struct json_writer json;
-
-    api_json_begin(api, &json);
-    writer_put_string(&json, "error", refusal);
-    api_json_end(&json);
-    struct shared_text *body = api_scratch_body(api, exchange);
-    if (body == NULL)
-        return;
-    http_answer_begin(exchange, 403);
-    http_answer_body(exchange, "application/json", body);
-    HTTP_PUT_HEADER(exchange, "Access-Control-Allow-Origin", PREFLIGHT_HINT);
-    HTTP_PUT_LINE(exchange, "Cache-Control: no-store\r\nVary: Origin");
-    http_answer_end(exchange);
-}
-
-/* Answers a preflight with 200, whatever its path. */
+/* Answers a preflight with 200, whatever its path and origin: it never has the page's token. */
 static void answer_preflight(struct api *api, const struct route *route,
                              const struct http_request *request, struct http_exchange *exchange)
 {
@@ -341,7 +310,7 @@ static bool caller_is_fine(struct api *api, const struct route *route, const str
     enum right right = (enum right)(route->is / NEEDS);
 
     if ((route->is & OPEN_ON_HOST) && !access_has_keys(api->options.access) &&
-        origin_is_this_machine(call->request, &api->options.names))
+        origin_is_this_machine(call->request, api->options.cors_origin, &api->options.names))
         return true;
     if (!visitor_check_unused(api, call->exchange, &call->caller, !(route->is & FOR_VISITORS),
                               "access token", "use this route"))
@@ -349,19 +318,53 @@ static bool caller_is_fine(struct api *api, const struct route *route, const str
     return right == 0 || caller_may(api, call->exchange, &call->caller, right);
 }
 
-/* Returns true if the caller may use a worker's URL. Any page may read what the node itself returns
- * for GET. But a worker's answer may be private, and even a GET may have side effects there, so
- * strangers may only link to it, and the user must confirm the link. */
-static bool caller_may_pass_on(struct api *api, struct api_call *call)
+/* A worker's answer may be private, and even a GET may have side effects there. So strangers may
+ * only link to a worker's URL, and the user must confirm the link. */
+static bool link_is_fine(struct api *api, struct api_call *call)
 {
-    if (!call->caller.is_stranger)
+    enum origin_link link =
+        call->caller.is_stranger ? origin_link_of(call->request) : ORIGIN_LINK_NONE;
+
+    if (link == ORIGIN_LINK_TRUSTED)
+        call->caller.is_stranger = false;
+    if (link == ORIGIN_LINK_FOREIGN)
+        link_page_answer(api, call);
+    return link != ORIGIN_LINK_FOREIGN;
+}
+
+/* Refuses a page that this node does not answer. If the page lacks a valid token where it needs
+ * one, or its token has expired, it learns that instead. */
+static bool page_is_fine(struct api *api, const struct route *route, const struct api_call *call,
+                         enum origin_verdict verdict)
+{
+    const struct caller *caller = &call->caller;
+
+    if (verdict == ORIGIN_TRUSTED || verdict == ORIGIN_STRANGER ||
+        route->answer == api_legacy_health)
         return true;
-    switch (origin_link_of(call->request)) {
-    case ORIGIN_LINK_FOREIGN: link_page_answer(api, call); return false;
-    case ORIGIN_LINK_TRUSTED: call->caller.is_stranger = false; break;
-    case ORIGIN_LINK_NONE: break;
-    }
-    return caller_may_reach_agents(api, call->exchange, &call->caller);
+    enum access_mode mode = access_mode(api->options.access);
+    enum right right = route->is >= NEEDS ? (enum right)(route->is / NEEDS) : RIGHT_READ;
+    bool needs_token = mode == ACCESS_ALL || route_method(route) != CAN_GET;
+
+    if (mode != ACCESS_OPEN && caller->claims == NULL && (needs_token || caller->fault != NULL))
+        caller_refuse(api, call->exchange, caller, right);
+    else
+        origin_refuse(api, call->request, call->exchange, verdict);
+    return false;
+}
+
+/* Checks the caller's token and, for a browser's request, its page. */
+static bool route_admits(struct api *api, const struct route *route, struct api_call *call)
+{
+    bool passes_on = route->is & PASSES_ON;
+    enum origin_verdict verdict =
+        origin_judge(call->request, api->options.cors_origin, &api->options.names, &api->view,
+                     call->caller.claims != NULL);
+
+    call->caller.is_stranger = verdict != ORIGIN_TRUSTED;
+    return (!passes_on || link_is_fine(api, call)) && page_is_fine(api, route, call, verdict) &&
+           caller_is_fine(api, route, call) &&
+           (!passes_on || caller_may_reach_agents(api, call->exchange, &call->caller));
 }
 
 /* Refuses a JSON-RPC call if the client's budget has no room for it. Jobs and messages have their
@@ -512,10 +515,9 @@ static void route_call(struct api *api, const struct route *route, struct http_r
         return;
     if (!route_is_vital(route) && !overload_admit(api, exchange, WORK_OTHER))
         return;
-    if (route_identify(api, route, request, &call) &&
-        (!(route->is & PASSES_ON) || caller_may_pass_on(api, &call)) &&
-        caller_is_fine(api, route, &call) && query_is_fine(api, route, &call) &&
-        body_is_fine(api, route, request, exchange) && budget_is_fine(api, route, &call)) {
+    if (route_identify(api, route, request, &call) && route_admits(api, route, &call) &&
+        query_is_fine(api, route, &call) && body_is_fine(api, route, request, exchange) &&
+        budget_is_fine(api, route, &call)) {
         usage_count(api, &call);
         if (move_to_first_thread(api, route, exchange) ||
             route_awaits_revocations(api, route, &call))
@@ -559,14 +561,9 @@ static void route_request(struct api *api, struct http_request *request,
         id = span_of("", 0);
     }
     const struct page_file *page = request_page(api, request, path, route);
-    const char *refusal = origin_refusal(request, api->options.cors_origin, &api->options.names);
 
-    if (!origin_host_is_own(request, &api->options.names))
-        api_error(api, exchange, 403,
-                  "Host: unknown host name; if it belongs to this node, set it with --http-url");
-    else if (request->method == METHOD_OPTIONS && refusal != NULL &&
-             preflight_is_for_change(request))
-        refuse_preflight(api, exchange, refusal);
+    if (origin_is_rebound_to_loopback(request, &api->options.names))
+        origin_refuse(api, request, exchange, ORIGIN_UNKNOWN_HOST);
     else if (is_preflight(request, route))
         answer_preflight(api, route, request, exchange);
     else if (page != NULL && method != CAN_GET)
@@ -579,8 +576,6 @@ static void route_request(struct api *api, struct http_request *request,
         route_call(api, route, request, exchange, id);
     else if (route_method(route) != method)
         answer_wrong_method(api, exchange, others);
-    else if (method != CAN_GET && refusal != NULL)
-        api_error(api, exchange, 403, refusal);
     else {
         if (method == CAN_GET && id.len == 0)
             *request->known = route;

@@ -468,9 +468,9 @@ const struct option options[] = {
      .is_list = true, .set = set_http_prefix},
     {NULL, "cors-origin", "ORIGIN",
      "The origins whose web pages may call the API, separated by commas, or `null` for local "
-     "files. If the option is repeated, only the last value counts. With `auto`, a node "
-     "that listens only on loopback and has no access control treats cross-origin "
-     "requests as read-only, and any other node allows all origins, like `*`.",
+     "files. If the option is repeated, only the last value counts. With `auto`, the node answers "
+     "its own pages, pages from localhost, and pages that have an access token. A public site, and "
+     "a node with `--access open` that listens beyond loopback, then answer all origins, like `*`.",
      "*",
      .expected = "* or one origin without a path, such as https://app.example.net, or up to 1024 "
                  "bytes of origins separated by commas",

@@ -68,7 +68,7 @@ struct api_options {
     /* Values of --http-prefix, such as "/dev", without a trailing slash. */
     const char *prefixes[API_PREFIXES_MAX];
     size_t prefix_count;
-    const char *cors_origin; /* "*", "null", or origins separated by commas */
+    const char *cors_origin; /* `allowed` in origin.h */
     struct origin_names names;
     bool has_pages;
     bool has_strict_models, discards_failing, is_consul_strict, verifies_consul_names;

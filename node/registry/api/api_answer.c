@@ -9,14 +9,19 @@
 
 /* --- Headers --- */
 
+/* The router refuses a page by the status, so every page may read what it gets, and learns why. */
 void api_put_origin(const struct api *api, struct http_exchange *exchange)
 {
-    const char *origin = api->options.names.is_local ? "*" : api->options.cors_origin;
+    const char *allowed = api->options.cors_origin;
+    size_t position = pending_of(exchange)->origin_position;
 
-    if (strcmp(origin, "*") == 0) {
+    if (allowed[0] == '*') {
         HTTP_PUT_LINE(exchange, "Access-Control-Allow-Origin: *");
+    } else if (position == 0) {
+        HTTP_PUT_LINE(exchange, "Access-Control-Allow-Origin: *\r\nVary: Origin");
     } else {
-        origin += pending_of(exchange)->origin_offset;
+        const char *origin = allowed + position - 1;
+
         HTTP_PUT(exchange, "Access-Control-Allow-Origin: ");
         http_put(exchange, origin, strcspn(origin, ","));
         HTTP_PUT_LINE(exchange, "\r\nVary: Origin");

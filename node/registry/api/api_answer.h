@@ -44,7 +44,7 @@ struct api_answer {
     "scope=\"register\"\r\nAccess-Control-Expose-Headers: WWW-Authenticate\r\n"
 
 void api_answer(struct api *, struct http_exchange *, const struct api_answer *);
-/* Writes the header that says which web pages may read this response. */
+/* Writes the header that lets a web page read this response. */
 void api_put_origin(const struct api *, struct http_exchange *);
 /* Clears the scratch buffer and starts a JSON object in it. */
 void api_json_begin(struct api *, struct json_writer *);

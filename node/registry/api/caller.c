@@ -14,7 +14,6 @@
 #include "node/http/http_query.h"
 #include "node/registry/access/token_expiry.h"
 #include "node/registry/api/api_answer.h"
-#include "node/registry/api/origin.h"
 #include "node/registry/api/token.h"
 #include "node/registry/api/visitor.h"
 #include "node/system/net.h"
@@ -176,17 +175,6 @@ bool caller_rate_ok(struct api *api, struct http_exchange *exchange, const struc
     return pace_allows(api, exchange, kind, caller_wait_s(api, caller, kind));
 }
 
-/* Returns the value for caller.is_stranger. A token makes up for a site that --cors-origin allows
- * only by "*" or "null", but not for one that it keeps out. */
-static bool is_strangers_request(const struct api *api, const struct http_request *request,
-                                 bool has_token)
-{
-    const struct api_options *options = &api->options;
-
-    return has_token ? origin_refusal(request, options->cors_origin, &options->names) != NULL
-                     : origin_is_stranger(request, options->cors_origin, &options->names);
-}
-
 /* Identifies a request's client by its address and access token. Checks the address's rate limit
  * first, because verifying an invalid token is slow: it may be compared with every key. */
 bool caller_identify(struct api *api, struct http_request *request, struct http_exchange *exchange,
@@ -203,7 +191,6 @@ bool caller_identify(struct api *api, struct http_request *request, struct http_
     caller->address = address;
     caller->from = request->from;
     caller->holder = http_client_number(&request->from);
-    caller->is_stranger = is_strangers_request(api, request, caller->claims != NULL);
     if (caller->claims == NULL)
         return true;
     token_expiry_note(caller->claims, TOKEN_OF_REQUEST, api_now_s(api));
@@ -262,8 +249,8 @@ static void caller_refuse_with(struct api *api, struct http_exchange *exchange,
     api_error_about(api, exchange, answer, text, peer_id);
 }
 
-static void caller_refuse(struct api *api, struct http_exchange *exchange,
-                          const struct caller *caller, enum right right)
+void caller_refuse(struct api *api, struct http_exchange *exchange, const struct caller *caller,
+                   enum right right)
 {
     char text[256 + CLAIMS_SCOPE_MAX_BYTES];
 

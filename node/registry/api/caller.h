@@ -33,9 +33,8 @@ struct caller {
     /* Claims of the access token, valid until the next request. NULL if there is no valid token. */
     const struct claims *claims;
     const char *fault; /* why the access token is invalid, or NULL if it is valid or missing */
-    /* The client is a web page from a site that --cors-origin does not name. Anybody can write such
-     * a page, so it must not be able to make an agent act. A page with an access token is no
-     * stranger, provided that --cors-origin lets it change data. */
+    /* Any web page may have caused the request, so it must not be able to make an agent act. The
+     * router sets this (origin.h). */
     bool is_stranger;
     /* Leaves WWW-Authenticate out of a 403, and answers a missing lease token with 403, not 401.
      * MCP clients would start an OAuth login on either. */
@@ -106,6 +105,8 @@ enum right {
 };
 
 bool caller_may(struct api *, struct http_exchange *, const struct caller *, enum right);
+/* Answers that the caller lacks this right. */
+void caller_refuse(struct api *, struct http_exchange *, const struct caller *, enum right);
 /* Returns true unless the caller is a stranger (see caller.is_stranger). */
 bool caller_may_reach_agents(struct api *, struct http_exchange *, const struct caller *);
 /* Returns true if the caller may open a long-lived connection. Requests sent over it are checked

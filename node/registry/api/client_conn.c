@@ -8,19 +8,6 @@
 
 /* --- The connection --- */
 
-/* Returns true if this web page may open a WebSocket. Browsers allow any page to open one to any
- * site and to read from it, so we only allow pages that may also change data on this node
- * (origin.h). */
-static bool page_is_fine(struct api *api, const struct api_call *call)
-{
-    const char *refusal =
-        origin_refusal(call->request, api->options.cors_origin, &api->options.names);
-
-    if (refusal != NULL)
-        api_error(api, call->exchange, 403, refusal);
-    return refusal == NULL;
-}
-
 bool client_conn_may_open(struct api *api, const struct api_call *call)
 {
     struct handshake_fault fault = handshake_check(call->request, call->exchange->is_http10);
@@ -32,7 +19,7 @@ bool client_conn_may_open(struct api *api, const struct api_call *call)
         api_error_about(api, call->exchange, answer, fault.text, span_of("", 0));
         return false;
     }
-    return caller_may_connect(api, call->exchange, &call->caller) && page_is_fine(api, call) &&
+    return caller_may_connect(api, call->exchange, &call->caller) &&
            api_may_stream(api, call->exchange) &&
            visitor_admit_stream(api, call->exchange, &call->caller);
 }

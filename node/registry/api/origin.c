@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* origin.c - decides which web pages may change data on this node */
+/* origin.c - decides which web pages this node answers */
 #include "node/registry/api/origin.h"
 
 #include <ctype.h>
@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "base/digits.h"
+#include "node/cluster/view/view.h"
 #include "node/http/http_query.h"
 #include "node/system/net.h"
 
@@ -20,6 +21,13 @@ static bool text_ends_with(struct span text, struct span end)
 {
     return text.len >= end.len &&
            text_is_same(span_of(text.data + text.len - end.len, end.len), end);
+}
+
+static bool text_begins_with(struct span text, const char *start)
+{
+    size_t len = strlen(start);
+
+    return text.len >= len && text_is_same(span_of(text.data, len), span_of_text(start));
 }
 
 /* --- Sites --- */
@@ -93,79 +101,44 @@ static bool host_is_loopback(struct span host)
     return net_parse(text, 0, &addr) && (net_is_loopback(&addr) || net_is_wildcard(&addr));
 }
 
-/* Returns true for names that no other site can use. These include "localhost", because browsers
- * never look it up in the DNS. */
+/* Browsers never look these names up in the DNS. */
+static bool host_is_localhost(struct span host)
+{
+    return text_is_same(host, span_of_text("localhost")) ||
+           text_ends_with(host, span_of_text(".localhost"));
+}
+
+/* Returns true for this node's names, which no other site can use. */
 static bool host_is_named(struct span host, const struct origin_names *names)
 {
-    return host.len > 0 && (text_is_same(host, span_of_text("localhost")) ||
-                            text_ends_with(host, span_of_text(".localhost")) ||
-                            text_is_same(host, span_of_text(names->host_name)) ||
-                            text_is_same(host, site_of_url(span_of_text(names->own_url)).host));
+    return host.len > 0 &&
+           (host_is_localhost(host) || text_is_same(host, span_of_text(names->host_name)) ||
+            text_is_same(host, site_of_url(span_of_text(names->own_url)).host));
 }
 
-/* --- Pages --- */
-
-static bool page_is_own(const struct site *page, const struct site *called,
-                        const struct origin_names *names)
+/* Returns true if another site could have pointed this name at the node. */
+static bool host_is_foreign(struct span host, const struct origin_names *names)
 {
-    const struct site own = site_of_url(span_of_text(names->own_url));
-
-    return site_is_same(page, &own) ||
-           (site_is_same(page, called) &&
-            (host_is_ip(page->host) || host_is_named(page->host, names)));
+    return host.len > 0 && !host_is_ip(host) && !host_is_named(host, names);
 }
 
-/* Returns true for clients of agent protocols (MCP, A2A), which are programs but may still send
- * Origin. A web page cannot pretend to be one: browsers add Sec-Fetch-Site, and the headers of
- * these protocols need a preflight, which we refuse. */
-static bool is_agents_program(const struct http_request *request)
+/* --- Requests without Origin --- */
+
+static bool agent_mentions(struct span agent, const char *part)
 {
-    return request->headers[HEADER_AGENTS].len > 0 && request->headers[HEADER_FETCH_SITE].len == 0;
+    return agent.len > 0 && memmem(agent.data, agent.len, part, strlen(part)) != NULL;
 }
 
-const char *origin_match(const char *allowed, struct span origin)
+/* Over plain HTTP, a page's GET request to its own site has neither Origin nor Sec-Fetch-Site. In
+ * Firefox, the page can also replace User-Agent, but it cannot remove Priority. Sec-Fetch-Mode
+ * proves nothing, because Node.js sends it. PowerShell and monitors call themselves Mozilla. */
+static bool is_browser(const struct http_request *request)
 {
-    for (struct span rest = span_of_text(allowed); rest.len > 0;) {
-        struct span entry = take_until(&rest, ',');
+    const struct span *headers = request->headers, agent = headers[HEADER_USER_AGENT];
 
-        if (text_is_same(entry, origin))
-            return (const char *)entry.data;
-    }
-    return NULL;
-}
-
-const char *origin_refusal(const struct http_request *request, const char *allowed,
-                           const struct origin_names *names)
-{
-    struct span origin = request->headers[HEADER_ORIGIN];
-    bool is_program = origin.len == 0 && !text_is_same(request->headers[HEADER_FETCH_SITE],
-                                                       span_of_text("cross-site"));
-
-    if (is_program || origin_match(allowed, origin) != NULL ||
-        (!names->is_local && strcmp(allowed, "*") == 0))
-        return NULL;
-    const struct site page = site_of_url(origin);
-    const struct site called = site_of(request->headers[HEADER_HOST], url_usual_port(origin));
-    if (page_is_own(&page, &called, names) ||
-        (names->is_local && (host_is_named(page.host, names) || host_is_loopback(page.host))))
-        return NULL;
-    if (names->is_local && !site_is_same(&page, &called) && is_agents_program(request))
-        return NULL;
-    if (site_is_same(&page, &called))
-        return "Origin: unknown host name; set --http-url if it is this node's, or allow it with "
-               "--cors-origin";
-    if (text_is_same(origin, span_of_text("null")))
-        return "Origin: pages opened from local files have read-only access; allow changes with "
-               "--cors-origin null";
-    return "Origin: web pages from other sites have read-only access; allow this origin with "
-           "--cors-origin";
-}
-
-static bool text_begins_with(struct span text, const char *start)
-{
-    size_t len = strlen(start);
-
-    return text.len >= len && text_is_same(span_of(text.data, len), span_of_text(start));
+    return headers[HEADER_FETCH_SITE].len > 0 || headers[HEADER_PRIORITY].data != NULL ||
+           (text_begins_with(agent, "Mozilla/") && !agent_mentions(agent, "PowerShell/") &&
+            !agent_mentions(agent, "compatible;"));
 }
 
 /* Returns true if a browser may have sent this request without saying for which site. Browsers send
@@ -175,7 +148,7 @@ static bool text_begins_with(struct span text, const char *start)
 static bool host_hides_site(const struct http_request *request, const struct origin_names *names)
 {
     /* This runs for every GET, and parsing the address would cost a third of a small lookup. */
-    if (!names->is_local || text_begins_with(request->headers[HEADER_HOST], "127.0.0.1:"))
+    if (names->port == 0 || text_begins_with(request->headers[HEADER_HOST], "127.0.0.1:"))
         return false;
     const struct site called = site_of(request->headers[HEADER_HOST], 80);
     const struct span host = called.host;
@@ -185,8 +158,7 @@ static bool host_hides_site(const struct http_request *request, const struct ori
         return false;
     if (host_is_ip(host) && host_is_loopback(host))
         return !text_begins_with(host, "127.") && !text_is_same(host, span_of_text("[::1]"));
-    return !text_is_same(host, span_of_text("localhost")) &&
-           !text_ends_with(host, span_of_text(".localhost"));
+    return !host_is_localhost(host);
 }
 
 /* Returns true for a GET request that any page could have caused, although it names no site. */
@@ -207,23 +179,102 @@ static bool is_unattributed(const struct http_request *request, const struct ori
             text_begins_with(headers[HEADER_ACCEPT], "text/html"));
 }
 
-bool origin_is_stranger(const struct http_request *request, const char *allowed,
-                        const struct origin_names *names)
-{
-    bool names_a_site = strcmp(allowed, "*") != 0 && strcmp(allowed, "null") != 0;
+/* --- Pages --- */
 
-    return origin_refusal(request, names_a_site ? allowed : "no site", names) != NULL ||
-           is_unattributed(request, names);
+/* Returns true if the request names a page's site, or shows that another site has caused it. */
+static bool is_from_page(const struct http_request *request)
+{
+    return request->headers[HEADER_ORIGIN].len > 0 ||
+           text_is_same(request->headers[HEADER_FETCH_SITE], span_of_text("cross-site"));
 }
 
-bool origin_is_this_machine(const struct http_request *request, const struct origin_names *names)
+/* Returns true if the page comes from the address that it calls. */
+static bool page_calls_its_site(const struct http_request *request, const struct site *page)
+{
+    const struct site called =
+        site_of(request->headers[HEADER_HOST], url_usual_port(request->headers[HEADER_ORIGIN]));
+
+    return site_is_same(page, &called);
+}
+
+/* Returns true for the node's own pages and, unless sites are listed, for those from localhost. If
+ * only this machine can reach the node, the machine's other names count as localhost. */
+static bool page_is_ours(const struct http_request *request, const struct site *page,
+                         const char *allowed, const struct origin_names *names)
+{
+    const struct site own = site_of_url(span_of_text(names->own_url));
+
+    if (site_is_same(page, &own) ||
+        (page_calls_its_site(request, page) && !host_is_foreign(page->host, names)))
+        return true;
+    return (allowed[0] == '\0' || strcmp(allowed, "null") == 0) &&
+           (host_is_localhost(page->host) || host_is_loopback(page->host) ||
+            (names->port != 0 && host_is_named(page->host, names)));
+}
+
+/* Returns true if a running member has served the page, at its URL or under its name. */
+static bool page_is_members(const struct site *page, const struct view *view)
+{
+    for (size_t i = 0; i < view->member_count; i++) {
+        const struct view_member *member = view->members[i];
+        const struct site at_url = site_of_url(member->alive.http_url);
+        const struct site by_name = {member->alive.name, at_url.port};
+
+        if (member->state < MEMBER_DEAD && at_url.host.len > 0 &&
+            (site_is_same(page, &at_url) || site_is_same(page, &by_name)))
+            return true;
+    }
+    return false;
+}
+
+const char *origin_match(const char *allowed, struct span origin)
+{
+    for (struct span rest = span_of_text(allowed); rest.len > 0;) {
+        struct span entry = take_until(&rest, ',');
+
+        if (text_is_same(entry, origin))
+            return (const char *)entry.data;
+    }
+    return NULL;
+}
+
+enum origin_verdict origin_judge(const struct http_request *request, const char *allowed,
+                                 const struct origin_names *names, const struct view *view,
+                                 bool has_token)
+{
+    bool allows_all = allowed[0] == '*';
+
+    if (!is_from_page(request)) {
+        if (has_token)
+            return ORIGIN_TRUSTED;
+        if (!allows_all && is_browser(request) &&
+            host_is_foreign(site_of(request->headers[HEADER_HOST], 80).host, names))
+            return ORIGIN_UNKNOWN_HOST;
+        return is_unattributed(request, names) ? ORIGIN_STRANGER : ORIGIN_TRUSTED;
+    }
+    if (has_token && (allows_all || allowed[0] == '\0'))
+        return ORIGIN_TRUSTED;
+    const struct span origin = request->headers[HEADER_ORIGIN];
+    const struct site page = site_of_url(origin);
+    bool is_listed = origin_match(allowed, origin) != NULL;
+
+    if ((is_listed && page.host.len > 0) || page_is_ours(request, &page, allowed, names))
+        return ORIGIN_TRUSTED;
+    if (allows_all || is_listed || page_is_members(&page, view))
+        return has_token ? ORIGIN_TRUSTED : ORIGIN_STRANGER;
+    return page_calls_its_site(request, &page) ? ORIGIN_UNKNOWN_HOST : ORIGIN_UNKNOWN_PAGE;
+}
+
+bool origin_is_this_machine(const struct http_request *request, const char *allowed,
+                            const struct origin_names *names)
 {
     const struct addr *client = http_request_client(request);
     const struct span host = site_of(request->headers[HEADER_HOST], 80).host;
+    const struct site page = site_of_url(request->headers[HEADER_ORIGIN]);
 
     return client != NULL && net_is_loopback(client) &&
            (host_is_loopback(host) || text_is_same(host, span_of_text("localhost"))) &&
-           origin_refusal(request, "no site", names) == NULL;
+           (!is_from_page(request) || page_is_ours(request, &page, allowed, names));
 }
 
 /* Returns the value of a header in HEADER_REST, or an empty span. */
@@ -251,12 +302,12 @@ enum origin_link origin_link_of(const struct http_request *request)
                : ORIGIN_LINK_FOREIGN;
 }
 
-bool origin_host_is_own(const struct http_request *request, const struct origin_names *names)
+bool origin_is_rebound_to_loopback(const struct http_request *request,
+                                   const struct origin_names *names)
 {
     const struct site called = site_of(request->headers[HEADER_HOST], 80);
 
-    return names->port == 0 || called.host.len == 0 || called.port != names->port ||
-           host_is_ip(called.host) || host_is_named(called.host, names);
+    return names->port != 0 && called.port == names->port && host_is_foreign(called.host, names);
 }
 
 bool origin_url_is_loopback(struct span url)

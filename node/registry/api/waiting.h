@@ -55,7 +55,8 @@ struct pending {
     /* Belongs to the module that has set `cancel`. In waiting.c, it is the request that waits for
      * the first sync, or NULL. */
     void *state;
-    uint16_t origin_offset; /* where the request's Origin is in api_options.cors_origin, or 0 */
+    /* Where the request's Origin is in api_options.cors_origin, counting from 1, or else 0. */
+    uint16_t origin_position;
 
     /* The remaining members are for requests that wait for the gossip thread's reply. */
     enum pending_route route;

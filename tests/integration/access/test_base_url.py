@@ -54,12 +54,13 @@ def test_each_listed_site_is_allowed(cluster: Cluster) -> None:
     listed = ["https://a.example", "https://www.a.example"]
     for site in [*listed, "https://old.example", "https://www.a", ",".join(listed), "null"]:
         headers = {"Origin": site, "Access-Control-Request-Method": "POST"}
-        change = 200 if site in listed else 403
+        answered = 200 if site in listed else 403
         for method, path, body, more, status in (
-            ("OPTIONS", "/register", None, {}, change),
-            ("POST", "/register", PEER, {}, change),
-            ("GET", "/discover", None, {}, 200),
-            ("GET", "/v1/watch", None, {}, 200),
+            ("OPTIONS", "/register", None, {}, 200),
+            ("POST", "/register", PEER, {}, answered),
+            ("GET", "/discover", None, {}, answered),
+            ("GET", "/v1/watch", None, {}, answered),
+            ("GET", "/health", None, {}, 200),
             ("GET", "/discover", None, {"Content-Length": "99999999"}, 413),
         ):
             with requests.request(method, node.url(path), json=body, headers={**headers, **more},

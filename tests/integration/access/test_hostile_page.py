@@ -27,6 +27,7 @@ pytestmark = pytest.mark.extended("needs a browser")
 PAGE = pathlib.Path(__file__).resolve().parents[1] / "console" / "browser" / "hostile.html"
 BROWSING_S = 300  # Firefox needs most of a minute on a moderately busy machine
 SITE = "203.0.113.80"
+REBOUND = "rebound.example"  # another site's name, which leads to this machine
 # Browsers send Sec-Fetch-Site only to the first two.
 HOSTS = ["127.0.0.1", "localhost", "0.0.0.0", "[::ffff:127.0.0.1]", socket.gethostname()]
 
@@ -38,7 +39,8 @@ def chromium(profile):
         "--disable-gpu", "--disable-dev-shm-usage", "--remote-debugging-port=0",
         "--disable-popup-blocking", "--disable-features=LocalNetworkAccessChecks",
         "--disable-site-isolation-trials", "--disable-background-timer-throttling",
-        f"--host-resolver-rules=MAP {HOSTS[-1]} 127.0.0.1", f"--user-data-dir={profile}",
+        f"--host-resolver-rules=MAP {HOSTS[-1]} 127.0.0.1,MAP {REBOUND} 127.0.0.1",
+        f"--user-data-dir={profile}",
     ]  # fmt: skip
 
 
@@ -48,7 +50,7 @@ def firefox(profile):
         "dom.min_background_timeout_value": 10,
         "dom.timeout.enable_budget_timer_throttling": False,
         "fission.autostart": False,
-        "network.dns.localDomains": HOSTS[-1],
+        "network.dns.localDomains": f"{HOSTS[-1]},{REBOUND}",
         "network.lna.enabled": False,
         "network.manage-offline-status": False,
         "network.proxy.type": 0,

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""By default, a node that listens only on loopback lets pages of other sites read, not write."""
+"""Which web pages a node answers. test_every_route.py tries the defaults on all routes."""
 
 from __future__ import annotations
 
@@ -55,25 +55,22 @@ def connect(node: Node, path: str, origin: str) -> int:
     return asyncio.run(shake_hands())
 
 
-def test_pages_of_other_sites_only_read(cluster: Cluster) -> None:
+def test_pages_from_localhost_are_answered(cluster: Cluster) -> None:
     node = cluster.add("n0")
-    assert register(node, "by-a-program", {}) == 200
-    assert register(node, "by-a-page-of-ours", {"Origin": "http://localhost:5173"}) == 200
-    for headers in ({"Origin": EVIL}, {"Origin": "null"}, {"Sec-Fetch-Site": "cross-site"}):
-        assert register(node, "by-another", headers) == 403, headers
-        read = requests.get(node.url("/discover"), headers=headers, timeout=5)
-        assert read.headers["Access-Control-Allow-Origin"] == "*"
-        assert {peer["peer_id"] for peer in read.json()["peers"]} == {
-            "by-a-program",
-            "by-a-page-of-ours",
-        }
+    assert register(node, "p", {"Origin": "http://localhost:5173"}) == 200
     for path in SOCKETS:
-        assert connect(node, path, EVIL) == 403, path
         assert connect(node, path, "http://127.0.0.1:5173") == 101, path
 
 
+def test_the_log_names_the_line_that_admits_a_refused_websocket(cluster: Cluster) -> None:
+    node = cluster.add("n0")
+    for path in SOCKETS:
+        assert connect(node, path, EVIL) == 403, path
+    (line,) = node.said("http.page_refused")
+    assert f"`cors-origin = {EVIL}`" in line
+
+
 def test_pages_from_files_may_be_let_in(cluster: Cluster) -> None:
-    """`make run` uses `--cors-origin null`, so that clients/examples/hello.html works as a file."""
     node = cluster.add("n0", ["--cors-origin", "null"])
     for origin, status in (("null", 200), ("http://localhost:5173", 200), (EVIL, 403)):
         assert register(node, "p", {"Origin": origin}) == status, origin
@@ -81,22 +78,40 @@ def test_pages_from_files_may_be_let_in(cluster: Cluster) -> None:
     assert node.get("/discover").headers["Access-Control-Allow-Origin"] == "*"
 
 
-@pytest.mark.parametrize("how", ["--cors-origin", "--http", "--access"])
+@pytest.mark.parametrize("how", ["--cors-origin *", "--http 0.0.0.0:0 --access open"])
 def test_an_operator_who_opens_the_node_says_so(cluster: Cluster, how: str) -> None:
-    """If the node is open to other machines, requires tokens, or allows all origins, other sites
-    may also write."""
+    node = cluster.add("n0", how.split())
+    assert register(node, "p", {"Origin": EVIL, "Host": "any.example"}) == 200
+
+
+def test_a_token_admits_a_page_of_any_site(cluster: Cluster) -> None:
     keys = secret_file(cluster.folder / "keys", aurora("key", "new"))
-    options = {
-        "--cors-origin": ["--cors-origin", "*"],
-        "--http": ["--http", "0.0.0.0:0"],
-        "--access": ["--access", "write", "--key-file", keys],
-    }
-    node = cluster.add("n0", options[how])
-    token: Dict[str, str] = {}
-    if how == "--access":
-        assert register(node, "p", {"Origin": EVIL}) == 401
-        token["X-Api-Key"] = aurora("token", "new", "--data", node.data, "--can", "register")
-    assert register(node, "p", {"Origin": EVIL, **token}) == 200
+    node = cluster.add("n0", ["--access", "write", "--key-file", keys])
+    token = aurora("token", "new", "--data", node.data, "--can", "register")
+    assert register(node, "p", {"Origin": EVIL}) == 401
+    assert register(node, "p", {"Origin": EVIL, "X-Api-Key": token}) == 200
+    for shown, status in (("", 403), (token, 200), (token[:-4], 401)):
+        headers = {"Origin": EVIL, "X-Api-Key": shown}
+        assert node.get("/discover", headers=headers).status_code == status
+    assert connect(node, f"/v1/connect?access_token={token}", EVIL) == 101
+
+
+def test_a_public_site_answers_every_origin_where_no_token_is_needed(cluster: Cluster) -> None:
+    """With `aurora public up --require-token`, the proxy adds no token."""
+    keys = secret_file(cluster.folder / "keys", aurora("key", "new"))
+    options = ["--access", "all", "--key-file", keys, "--http-url", "https://p2p.example.net"]
+    site = ["--service", "site 127.0.0.1:443 check=none id=site-p2p.example.net"]
+    for name, more, status in (("site", site, 200), ("private", [], 401)):
+        node = cluster.add(name, options + more, seeds=[])
+        assert node.get("/v1", headers={"Origin": EVIL}).status_code == status
+
+
+def test_the_console_of_one_node_may_ask_the_others(cluster: Cluster) -> None:
+    first = cluster.add("n0")
+    cluster.add("n1", ["--http-url", "https://n1.example.net/aurora"])
+    page = {"Origin": "https://n1.example.net"}
+    wait_until(lambda: first.get("/v1/status", headers=page).ok, 10, "n1's page is answered")
+    assert first.get("/v1/status", headers={"Origin": "https://n2.example.net"}).status_code == 403
 
 
 @pytest.mark.parametrize("url", [None, "http://node.example.net"])
@@ -203,14 +218,14 @@ def test_a_browser_says_which_option_a_page_needs(cluster: Cluster, tmp_path: An
         const register = (type) => fetch('{node.url("/register")}', {{
           method: 'POST', headers: {{ 'Content-Type': type }}, body: '{{"peer_id":"p","port":1}}',
         }});
-        console.log((await (await register('text/plain')).json()).error);
-        await register('application/json');
+        for (const type of ['text/plain', 'application/json'])
+          console.log(type, (await (await register(type)).json()).error);
         </script>"""
     )
     show = [BROWSER / "windows.mjs", npm.installed(BROWSER), pages.headless_chromium()]
     with Program("node", *map(str, show), page.as_uri(), "1") as window:
-        window.says("local files have read-only access.*--cors-origin")
-        window.says("blocked by CORS policy.*see--cors-origin")
+        for kind in ("text/plain", "application/json"):
+            window.says(f"{kind} .*does not answer local files.*cors-origin = null")
     assert not node.peers()
 
 

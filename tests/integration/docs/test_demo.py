@@ -63,6 +63,14 @@ def test_its_peers_live_through_the_death_of_their_node(
     wait_until(has_moved, 30, "the printer has another home")
 
 
+def test_its_nodes_refuse_local_files_and_sandboxed_frames(
+    demo: Tuple[subprocess.Popen[str], pathlib.Path],
+) -> None:
+    for member in aurora(demo[1], "members")["members"]:
+        words = ["--noproxy", "*", "-sS", "-H", "Origin: null", f"{member['http']}/discover"]
+        assert "does not answer local files" in run("curl", *words)
+
+
 def is_running(pid: int) -> bool:
     try:
         return pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] != "Z"
@@ -88,6 +96,9 @@ def test_demo_and_its_suggested_commands_bypass_a_proxy(tmp_path: pathlib.Path) 
         options = {"env": variables, "cwd": tmp_path}
         with Program(str(SCRIPT), **options) as script:
             try:
+                page = script.says("^Open this in two windows: +(.*)")
+                node = script.says("^Or try the web console: +(.*)/#try")
+                assert f"joinRoom('{node}'" in run("curl", "--noproxy", "*", "-fsS", page)
                 script.says("^Or try these commands")
                 discover, watch, crash = [script.says("^  (.*)") for _ in range(3)]
                 assert "printer-1" in run("sh", "-c", discover, **options)

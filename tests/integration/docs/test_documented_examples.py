@@ -30,6 +30,7 @@ pytestmark = pytest.mark.extended("needs a browser")
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 BROWSER = pathlib.Path(__file__).resolve().parents[1] / "console" / "browser"
 HELLO = ROOT / "clients" / "examples"
+DEMO_PAGES = "http://127.0.0.1:4783"
 TRIED = re.compile(r'<pre data-language="(\w+)">\n(.*?)</pre>', re.S)
 
 # This file runs every example whose name begins with one of these topics.
@@ -114,13 +115,18 @@ def programs(tmp_path: pathlib.Path) -> Iterator[Programs]:
 
 
 @pytest.fixture(scope="module")
-def demo(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+def demo(tmp_path_factory: pytest.TempPathFactory) -> Iterator[pathlib.Path]:
     """Runs `make run` in a network namespace where its ports are free. All examples share this
-    cluster, as they would for a reader who tries one after the other."""
+    cluster, as they would for a reader who tries one after the other. Yields the folder of its
+    pages, which is a copy."""
     npm.installed(BROWSER)  # may download packages, which needs the machine's network
     folder = tmp_path_factory.mktemp("demo")
     for program in (harness.NODE, harness.AURORA):
         (folder / program.name).symlink_to(program)
+    examples_copy = shutil.copytree(HELLO, folder / "clients" / "examples")
+    (folder / "tools").mkdir()
+    for name in ("demo.sh", "demo_pages.py"):
+        shutil.copy(ROOT / "tools" / name, folder / "tools")
     with contextlib.ExitStack() as stack:
         try:
             stack.enter_context(own_loopback())
@@ -128,10 +134,10 @@ def demo(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
             pytest.skip(f"no network namespaces here: {error}")
         add_a_card()
         environment = {**os.environ, "BUILD": str(folder), "TMPDIR": str(folder)}
-        script = Program(str(ROOT / "tools" / "demo.sh"), env=environment)
+        script = Program(str(folder / "tools" / "demo.sh"), env=environment)
         stack.enter_context(script).says("^Ctrl-C stops")
         assert not [line for line in script.lines if "in use" in line]
-        yield
+        yield examples_copy
         script.ends(signal.SIGTERM)
 
 
@@ -159,23 +165,15 @@ def run_js(programs: Programs, text: str) -> None:
     programs.start("node", "example.mjs", NODE_OPTIONS=websocket_option() or "")
 
 
-def open_file(programs: Programs, page: pathlib.Path, windows: int, **variables: str) -> None:
-    """Opens an HTML file as a click in the file manager does."""
+def open_page(programs: Programs, url: str, windows: int, **variables: str) -> None:
     show = [BROWSER / "windows.mjs", npm.installed(BROWSER), pages.headless_chromium()]
-    programs.start("node", *map(str, show), page.as_uri(), str(windows), **variables)
-
-
-def run_html(programs: Programs, text: str, **variables: str) -> None:
-    page = programs.folder / "talk.html"
-    page.write_text(text)
-    open_file(programs, page, windows=2, **variables)
+    programs.start("node", *map(str, show), url, str(windows), **variables)
 
 
 RUN: Dict[str, Callable[[Programs, str], None]] = {
     "python": run_python,
     "sh": run_sh,
     "js": run_js,
-    "html": run_html,
 }
 
 
@@ -247,18 +245,19 @@ def test_endless_example_prints_the_documented_lines(
 
 
 def test_readme_connects_two_browsers(demo: None, programs: Programs) -> None:
-    """test_example_pages.py checks that the library's README has the same page."""
-    blocks = manual.parse((ROOT / "README.md").read_text(encoding="utf-8"))
-    (page,) = [block.text for block in blocks if block.language == "html"]
-    run_html(programs, page, AURORA_TEST_TRACE="1")
+    """test_example_pages.py checks that both READMEs print this page."""
+    readme = (ROOT / "README.md").read_text(encoding="utf-8")
+    (url,) = re.findall(r"<(http://\S+\.html)>", readme)
+    open_page(programs, url, windows=2, AURORA_TEST_TRACE="1")
     programs.print_all(["^window 0: hello from ", "^window 1: hello from "])
     programs.end(are_endless=True)
 
 
-def test_webrtc_guides_page_connects_two_browsers(demo: None, programs: Programs) -> None:
+def test_webrtc_guides_page_connects_two_browsers(demo: pathlib.Path, programs: Programs) -> None:
     page = manual.example("public-site-page")
     page = page.replace("https://discovery.example.net", "http://127.0.0.1:4780")
-    run_html(programs, page, AURORA_TEST_TRACE="1")
+    (demo / "call.html").write_text(page)
+    open_page(programs, f"{DEMO_PAGES}/call.html", windows=2, AURORA_TEST_TRACE="1")
     programs.print_all(["^window 0: hello from ", "^window 1: hello from "])
     # A page also calls the demo's sample tab, which never answers, and warns of that after 10 s.
     programs.end(are_endless=True, expected_error=r"^window \d: AuroraError: tab-7f3a\b")
@@ -287,9 +286,9 @@ def test_a_page_asks_and_a_script_answers(demo: None, programs: Programs, first:
 
     if first == "script":
         script = start_script()
-        open_file(programs, HELLO / "hello.html", windows=1)
+        open_page(programs, f"{DEMO_PAGES}/hello.html", windows=1)
     else:
-        open_file(programs, HELLO / "hello.html", windows=1)
+        open_page(programs, f"{DEMO_PAGES}/hello.html", windows=1)
         script = start_script()
     programs.print_all(["^asked to shout hello$", "^window 0: HELLO!$"])
     assert programs.start("sh", "-ec", manual.example("hello-curl")).says("HELLO!")

@@ -21,7 +21,8 @@ def test_no_example_page_publishes_its_visitors_address() -> None:
 
 
 def test_both_readmes_show_the_same_room() -> None:
-    assert readme_page("clients/web/README.md") == readme_page("README.md")
+    served = (manual.DOCS.parent / "clients/examples/room.html").read_text(encoding="utf-8")
+    assert readme_page("clients/web/README.md") == readme_page("README.md") == served
 
 
 def test_public_sites_room_is_the_readmes_with_a_secret_as_name_and_password() -> None:

@@ -153,8 +153,7 @@ def test_the_server_sees_its_client_leave(far: Node, server: Models) -> None:
 
 
 def test_pages_of_other_sites_use_no_workers(far: Node) -> None:
-    """Pages of other sites may read the node's own answers, but must not reach a worker's HTTP
-    server, which may be private."""
+    """A worker's HTTP server may be private."""
     link = {"Sec-Fetch-Site": "cross-site", "Sec-Fetch-Dest": "document", "Sec-Fetch-User": "?1"}
     tried: List[Tuple[Dict[str, str], int]] = [
         ({"Origin": EVIL}, 403),

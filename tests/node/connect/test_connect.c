@@ -827,8 +827,7 @@ Test(connect, a_page_of_another_site_may_not_connect)
     cr_assert(hears(conn_upgraded("/v1/connect", "Origin: https://app.example.net\r\n"), 101, ""));
     cr_assert(hears(conn_upgraded("/v1/connect", "Origin: http://n1\r\n"), 101, ""),
               "the node's own pages");
-    stage->api.options.cors_origin = "*";
-    stage->api.options.names.is_local = true;
+    stage->api.options.cors_origin = "";
     cr_assert(hears(conn_upgraded("/v1/connect", "Origin: null\r\n"), 403, "--cors-origin"));
     cr_assert(hears(conn_upgraded("/v1/connect", "Origin: http://localhost:5173\r\n"), 101, ""));
 }

@@ -58,6 +58,7 @@ static const struct {
     {HEADER_ORIGIN, "origin"},
     {HEADER_FETCH_SITE, "sec-fetch-site"},
     {HEADER_PURPOSE, "sec-purpose"},
+    {HEADER_PRIORITY, "priority"},
     {HEADER_USER_AGENT, "user-agent"},
     {HEADER_FORWARDED_FOR, "x-forwarded-for"},
     {HEADER_FORWARDED, "forwarded"},

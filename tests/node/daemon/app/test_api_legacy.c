@@ -146,54 +146,22 @@ Test(api_legacy, public_pages_may_reach_a_private_network)
                          "Access-Control-Allow-Private-Network: true\r\n"));
 }
 
-Test(api_legacy, pages_of_other_sites_change_nothing_when_one_is_named)
-{
-    static const char origin[] = "Origin: https://b.example\r\n";
-
-    stage->api.options.cors_origin = "https://a.example";
-    cr_assert(answers_to(origin, "POST", "/register", "{}", 403, "Origin: "));
-    cr_assert(answers_to(origin, "GET", "/discover", NULL, 200, "\"peers\":["));
-}
-
 #define EVIL "Origin: https://evil.example\r\n"
 
-Test(api_legacy, at_a_node_for_one_machine_pages_of_other_sites_only_read)
+Test(api_legacy, a_refused_page_can_read_which_line_to_add)
 {
-    static const struct {
-        const char *method, *path;
-    } changes[] = {
-        {"POST", "/register"},     {"POST", "/heartbeat"},      {"POST", "/v1/peers"},
-        {"DELETE", "/v1/peers/p"}, {"POST", "/v1/ask"},         {"POST", "/v1/peers/p/heartbeat"},
-        {"POST", "/v1/groups/g"},  {"POST", "/v1/peers/p/ask"}, {"DELETE", "/v1/members/n"},
-        {"POST", "/v1/tokens"},    {"DELETE", "/v1/tokens/t"}};
-
-    stage->api.options.names.is_local = true;
-    for (size_t i = 0; i < sizeof changes / sizeof changes[0]; i++)
-        cr_assert(answers_to(EVIL "Content-Type: text/plain\r\n", changes[i].method,
-                             changes[i].path, "{}", 403, "--cors-origin"),
-                  "%s", changes[i].path);
-    cr_assert(answers_to("Sec-Fetch-Site: cross-site\r\n", "POST", "/register", "{}", 403,
-                         "--cors-origin"));
-    cr_assert(answers_to(EVIL, "GET", "/discover", NULL, 200, "Access-Control-Allow-Origin: *"));
-    cr_assert(answers_to(EVIL, "GET", "/v1/watch", NULL, 200, "Access-Control-Allow-Origin: *"));
-}
-
-/* A browser's console does not show the error text of a refused preflight, only the value of this
- * header. So the value must name the option that allows the request. */
-Test(api_legacy, a_refused_preflight_names_the_option)
-{
-#define WANTS(method) EVIL "Access-Control-Request-Method: " method "\r\n"
-    stage->api.options.names.is_local = true;
-    cr_assert(answers_to(
-        WANTS("POST"), "OPTIONS", "/register", NULL, 403,
-        "\r\nAccess-Control-Allow-Origin: other-sites-may-only-read;see--cors-origin\r\n"));
+    stage->api.options.cors_origin = "";
     cr_assert(
-        answers_to(WANTS("DELETE"), "OPTIONS", "/v1/peers/p", NULL, 403, "{\"error\":\"Origin: "));
-    cr_assert(answers_to(WANTS("GET"), "OPTIONS", "/discover", NULL, 200,
-                         "\r\nAccess-Control-Allow-Origin: *\r\n"));
-    cr_assert(answers_to("Origin: http://localhost:5173\r\nAccess-Control-Request-Method: POST\r\n",
-                         "OPTIONS", "/register", NULL, 200,
-                         "\r\nAccess-Control-Allow-Origin: *\r\n"));
+        answers_to(EVIL, "GET", "/discover", NULL, 403, "`cors-origin = https://evil.example`"));
+    cr_assert(answers_to(EVIL, "POST", "/register", "{}", 403,
+                         "Access-Control-Allow-Origin: *\r\nVary: Origin\r\n"));
+    cr_assert(answers_to("Origin: null\r\n", "GET", "/discover", NULL, 403, "local files"));
+    cr_assert(answers_to("Origin: http://a,http://b\r\n", "GET", "/discover", NULL, 403,
+                         "`cors-origin = ORIGIN`"));
+    cr_assert(
+        answers_to("Sec-Fetch-Site: cross-site\r\n", "GET", "/discover", NULL, 403, "address bar"));
+    stage->api.options.cors_origin = "https://a.example";
+    cr_assert(answers_to(EVIL, "GET", "/discover", NULL, 403, "append `,https://evil.example`"));
 }
 
 /* A page that polls the node must always see the current state, so browsers must not use cached
@@ -229,8 +197,8 @@ Test(api_legacy, no_cache_answers_for_the_node)
 Test(api_legacy, another_origin_can_be_configured)
 {
     stage->api.options.cors_origin = "https://a.example";
-    cr_assert(answers("GET", "/health", NULL, 200,
-                      "Access-Control-Allow-Origin: https://a.example\r\nVary: Origin\r\n"));
+    cr_assert(answers_to("Origin: https://a.example\r\n", "GET", "/discover", NULL, 200,
+                         "Access-Control-Allow-Origin: https://a.example\r\nVary: Origin\r\n"));
 }
 
 Test(api_legacy, wrong_methods_are_told_the_right_ones)

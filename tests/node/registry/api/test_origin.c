@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-/* test_origin.c - which websites may send requests that change something */
+/* test_origin.c - which web pages a node answers */
 #include "node/registry/api/origin.h"
 
 #include <criterion/criterion.h>
 
+#include "node/cluster/view/view.h"
 #include "node/system/net.h"
 
 #define NAMED "https://a.example"
 #define HOST  "10.0.0.1:4780"
 
 static struct origin_names names;
+static struct view view;
+static bool has_token;
 
 static void begin(void)
 {
@@ -18,75 +21,129 @@ static void begin(void)
 
 TestSuite(origin, .init = begin);
 
-/* Returns the error if a page from `origin` sends a request to `host`, or NULL if that is
- * allowed. */
-static const char *refusal(const char *host, const char *origin, const char *allowed)
+static enum origin_verdict verdict(const char *host, const char *origin, const char *allowed)
 {
     struct http_request request = {.method = METHOD_POST};
 
     request.headers[HEADER_HOST] = span_of_text(host);
     if (origin != NULL)
         request.headers[HEADER_ORIGIN] = span_of_text(origin);
-    return origin_refusal(&request, allowed, &names);
+    return origin_judge(&request, allowed, &names, &view, has_token);
 }
 
-static bool may_write(const char *host, const char *origin, const char *allowed)
+static bool is_answered(const char *host, const char *origin, const char *allowed)
 {
-    return refusal(host, origin, allowed) == NULL;
+    enum origin_verdict result = verdict(host, origin, allowed);
+
+    return result == ORIGIN_TRUSTED || result == ORIGIN_STRANGER;
 }
 
-Test(origin, programs_and_the_named_site_may_write)
+Test(origin, programs_and_the_named_site_are_answered)
 {
-    cr_assert(may_write(HOST, NULL, NAMED));
-    cr_assert(may_write(HOST, "https://a.example", NAMED));
-    cr_assert(may_write(HOST, "null", "null"), "pages from files");
+    cr_assert(is_answered(HOST, NULL, NAMED));
+    cr_assert(is_answered(HOST, "https://a.example", NAMED));
+    cr_assert(is_answered(HOST, "null", "null"), "pages from files");
 }
 
-Test(origin, pages_of_other_sites_may_not)
+Test(origin, pages_of_other_sites_are_not)
 {
     static const char *const others[] = {
         "https://b.example",     "http://a.example",      "https://a.example:8443", "null",
         "https://a.example.org", "http://10.0.0.1:47801", "https://a.exampl",       "://"};
 
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
-        cr_assert_not(may_write(HOST, others[i], NAMED), "%s", others[i]);
-        cr_assert(may_write(HOST, others[i], "*"), "%s", others[i]);
+        cr_assert_not(is_answered(HOST, others[i], NAMED), "%s", others[i]);
+        cr_assert(is_answered(HOST, others[i], "*"), "%s", others[i]);
     }
 }
 
-Test(origin, the_nodes_own_pages_may_write_also_behind_a_proxy)
+Test(origin, the_nodes_own_pages_are_answered_also_behind_a_proxy)
 {
-    cr_assert(may_write(HOST, "http://10.0.0.1:4780", NAMED));
-    cr_assert(may_write("[fd00::1]:4780", "http://[fd00::1]:4780", NAMED));
-    cr_assert(may_write("localhost:4780", "http://localhost:4780", NAMED));
-    cr_assert(may_write("EU-1:80", "http://eu-1", NAMED));
-    cr_assert(may_write(HOST, "https://node.example", NAMED));
+    cr_assert(is_answered(HOST, "http://10.0.0.1:4780", NAMED));
+    cr_assert(is_answered("[fd00::1]:4780", "http://[fd00::1]:4780", NAMED));
+    cr_assert(is_answered("localhost:4780", "http://localhost:4780", NAMED));
+    cr_assert(is_answered("EU-1:80", "http://eu-1", NAMED));
+    cr_assert(is_answered(HOST, "https://node.example", NAMED));
     names.own_url = "https://node.example:443";
-    cr_assert(may_write(HOST, "https://node.example", NAMED));
+    cr_assert(is_answered(HOST, "https://node.example", NAMED));
 }
 
 /* Protects against DNS rebinding: an attacker can make the name of their own site point to this
  * node's address. */
 Test(origin, a_site_that_calls_the_node_by_its_own_name_is_another_site)
 {
-    cr_assert_not(may_write("evil.example:4780", "http://evil.example:4780", NAMED));
-    cr_assert_not(may_write("evil.example", "https://evil.example", NAMED));
-    cr_assert_not(may_write("eu-1.evil.example", "https://eu-1.evil.example", NAMED));
-    cr_assert_not_null(
-        strstr(refusal("node1.example", "https://node1.example", NAMED), "--http-url"));
+    cr_assert_not(is_answered("evil.example:4780", "http://evil.example:4780", NAMED));
+    cr_assert_not(is_answered("evil.example", "https://evil.example", NAMED));
+    cr_assert_not(is_answered("eu-1.evil.example", "https://eu-1.evil.example", NAMED));
+    cr_assert_eq(verdict("node1.example", "https://node1.example", ""), ORIGIN_UNKNOWN_HOST);
+    cr_assert(is_answered("node1.example", NAMED, NAMED), "a listed page may use any name");
 }
 
-/* Some browsers send no `Origin` header. For those, `Sec-Fetch-Site` tells whether the page belongs
- * to the same site. */
+static enum origin_verdict get_verdict(const char *host, enum http_header header, const char *value,
+                                       const char *allowed)
+{
+    struct http_request request = {.method = METHOD_GET};
+
+    request.headers[HEADER_HOST] = span_of_text(host);
+    request.headers[header] = span_of_text(value);
+    return origin_judge(&request, allowed, &names, &view, has_token);
+}
+
+Test(origin, only_a_browser_must_call_the_node_by_its_own_name)
+{
+    static const char *const programs[] = {"curl/8", "node",
+                                           "Mozilla/5.0 (Windows NT 10.0) WindowsPowerShell/5.1",
+                                           "Mozilla/5.0 (compatible; Monitor/2.0)"};
+    static const char *const own[] = {HOST, "[fd00::1]", "eu-1:4780", "node.example", "localhost"};
+    static const char other[] = "evil.example:4780", browser[] = "Mozilla/5.0";
+
+    for (size_t i = 0; i < sizeof programs / sizeof programs[0]; i++)
+        cr_assert_eq(get_verdict(other, HEADER_USER_AGENT, programs[i], ""), ORIGIN_TRUSTED);
+    for (size_t i = 0; i < sizeof own / sizeof own[0]; i++)
+        cr_assert_eq(get_verdict(own[i], HEADER_USER_AGENT, browser, ""), ORIGIN_TRUSTED);
+    cr_assert_eq(get_verdict(other, HEADER_USER_AGENT, browser, ""), ORIGIN_UNKNOWN_HOST);
+    cr_assert_eq(get_verdict(other, HEADER_USER_AGENT, browser, NAMED), ORIGIN_UNKNOWN_HOST);
+    cr_assert_eq(get_verdict(other, HEADER_PRIORITY, "", ""), ORIGIN_UNKNOWN_HOST);
+    cr_assert_eq(get_verdict(other, HEADER_FETCH_SITE, "same-origin", ""), ORIGIN_UNKNOWN_HOST);
+    cr_assert_eq(get_verdict(other, HEADER_USER_AGENT, browser, "*"), ORIGIN_TRUSTED);
+    has_token = true;
+    cr_assert_eq(get_verdict(other, HEADER_USER_AGENT, browser, ""), ORIGIN_TRUSTED);
+}
+
+/* Browsers send no `Origin` for an image or a link. */
 Test(origin, a_page_without_an_origin_is_known_by_its_distance)
 {
-    struct http_request request = {.method = METHOD_POST};
+    cr_assert_eq(get_verdict(HOST, HEADER_FETCH_SITE, "same-origin", NAMED), ORIGIN_TRUSTED);
+    cr_assert_eq(get_verdict(HOST, HEADER_FETCH_SITE, "cross-site", NAMED), ORIGIN_UNKNOWN_PAGE);
+    cr_assert_eq(get_verdict(HOST, HEADER_FETCH_SITE, "cross-site", ""), ORIGIN_UNKNOWN_PAGE);
+    cr_assert_eq(get_verdict(HOST, HEADER_FETCH_SITE, "cross-site", "*"), ORIGIN_STRANGER);
+}
 
-    request.headers[HEADER_FETCH_SITE] = span_of_text("same-origin");
-    cr_assert_null(origin_refusal(&request, NAMED, &names));
-    request.headers[HEADER_FETCH_SITE] = span_of_text("cross-site");
-    cr_assert_not_null(origin_refusal(&request, NAMED, &names));
-    cr_assert_null(origin_refusal(&request, "*", &names));
+Test(origin, a_token_admits_any_page_unless_a_list_excludes_it)
+{
+    has_token = true;
+    cr_assert_eq(verdict(HOST, "https://b.example", ""), ORIGIN_TRUSTED);
+    cr_assert_eq(verdict(HOST, "https://b.example", "*"), ORIGIN_TRUSTED);
+    cr_assert_eq(verdict(HOST, "null", "null"), ORIGIN_TRUSTED);
+    cr_assert_eq(verdict(HOST, "https://b.example", "null"), ORIGIN_UNKNOWN_PAGE);
+    cr_assert_eq(verdict(HOST, "https://b.example", NAMED), ORIGIN_UNKNOWN_PAGE);
+    cr_assert_eq(verdict(HOST, "http://localhost:5173", NAMED), ORIGIN_UNKNOWN_PAGE);
+}
+
+Test(origin, the_console_of_a_running_member_is_answered)
+{
+    struct view_member member = {.state = MEMBER_ALIVE}, *members[] = {&member};
+
+    member.alive.name = span_of_text("eu-2");
+    member.alive.http_url = span_of_text("http://10.0.0.2:4780");
+    view.members = members;
+    view.member_count = 1;
+    cr_assert_eq(verdict(HOST, "http://10.0.0.2:4780", ""), ORIGIN_STRANGER);
+    cr_assert_eq(verdict(HOST, "http://eu-2:4780", NAMED), ORIGIN_STRANGER);
+    cr_assert_eq(verdict(HOST, "http://10.0.0.2:8080", ""), ORIGIN_UNKNOWN_PAGE);
+    cr_assert_eq(verdict(HOST, "http://eu-2:8080", ""), ORIGIN_UNKNOWN_PAGE);
+    member.state = MEMBER_DEAD;
+    cr_assert_eq(verdict(HOST, "http://10.0.0.2:4780", ""), ORIGIN_UNKNOWN_PAGE);
 }
 
 static bool get_is_strangers(const char *host, enum http_header header, const char *value,
@@ -94,12 +151,11 @@ static bool get_is_strangers(const char *host, enum http_header header, const ch
 {
     struct http_request request = {.method = METHOD_GET};
 
-    names.is_local = true;
     names.port = 4780;
     request.headers[HEADER_HOST] = span_of_text(host);
     request.headers[header] = span_of_text(value);
     request.headers[HEADER_FETCH_SITE] = span_of_text(site);
-    return origin_is_stranger(&request, "*", &names);
+    return origin_judge(&request, "", &names, &view, false) == ORIGIN_STRANGER;
 }
 
 Test(origin, a_prefetch_or_a_redirected_visit_counts_as_another_sites)
@@ -127,7 +183,7 @@ Test(origin, addresses_that_get_no_fetch_metadata_count_as_another_sites)
         cr_assert_not(get_is_strangers(hiding[i], HEADER_USER_AGENT, "curl/8", ""));
 }
 
-Test(origin, at_a_node_for_one_machine_only_its_own_pages_may_write)
+Test(origin, at_a_node_for_one_machine_only_that_machines_pages_are_answered)
 {
     static const char *const here[] = {
         "http://localhost:5173", "https://LOCALHOST",      "http://app.localhost:8080",
@@ -149,44 +205,30 @@ Test(origin, at_a_node_for_one_machine_only_its_own_pages_may_write)
         "localhost",
     };
 
-    names.is_local = true;
+    names.port = 4780;
     for (size_t i = 0; i < sizeof here / sizeof here[0]; i++)
-        cr_assert(may_write("127.0.0.1:4780", here[i], "*"), "%s", here[i]);
-    for (size_t i = 0; i < sizeof elsewhere / sizeof elsewhere[0]; i++) {
-        const char *text = refusal("127.0.0.1:4780", elsewhere[i], "*");
-
-        cr_assert_not_null(text, "%s", elsewhere[i]);
-        cr_assert_not_null(strstr(text, "--cors-origin"), "%s", text);
-    }
-    cr_assert(may_write("127.0.0.1:4780", NULL, "*"), "a program");
-    cr_assert(may_write("127.0.0.1:4780", "null", "null"), "a page from a file");
-    cr_assert(may_write("127.0.0.1:4780", "http://localhost:5173", "null"));
-    cr_assert_not(may_write("127.0.0.1:4780", "https://a.example", "null"));
-    cr_assert(may_write("10.0.0.1:80", "http://10.0.0.1", "*"), "its own page, forwarded");
+        cr_assert_eq(verdict("127.0.0.1:4780", here[i], ""), ORIGIN_TRUSTED, "%s", here[i]);
+    for (size_t i = 0; i < sizeof elsewhere / sizeof elsewhere[0]; i++)
+        cr_assert_eq(verdict("127.0.0.1:4780", elsewhere[i], ""), ORIGIN_UNKNOWN_PAGE, "%s",
+                     elsewhere[i]);
+    cr_assert(is_answered("127.0.0.1:4780", NULL, ""), "a program");
+    cr_assert_eq(verdict("127.0.0.1:4780", "null", "null"), ORIGIN_STRANGER);
+    cr_assert(is_answered("127.0.0.1:4780", "http://localhost:5173", "null"));
+    cr_assert_not(is_answered("127.0.0.1:4780", "https://a.example", "null"));
+    cr_assert(is_answered("10.0.0.1:80", "http://10.0.0.1", ""), "its own page, forwarded");
     names.host_name = "";
-    cr_assert_not(may_write("127.0.0.1:4780", "http://", "*"));
+    cr_assert_not(is_answered("127.0.0.1:4780", "http://", ""));
 }
 
-/* A web page cannot send the headers of agent protocols, such as A2A-Extensions, because the
- * browser's preflight for them is refused. So a client that sends them is a program, and
- * allowed. */
-Test(origin, programs_that_name_a_site_are_known_by_the_headers_of_agents)
+Test(origin, beyond_loopback_another_port_of_the_nodes_machine_is_another_site)
 {
-    struct http_request request = {.method = METHOD_POST};
-
-    names.is_local = true;
-    request.headers[HEADER_HOST] = span_of_text("127.0.0.1:4780");
-    request.headers[HEADER_ORIGIN] = span_of_text("https://a.example");
-    cr_assert_not_null(origin_refusal(&request, "*", &names));
-    request.headers[HEADER_AGENTS] = span_of_text("a2a-extensions: x\n");
-    cr_assert_null(origin_refusal(&request, "*", &names));
-    request.headers[HEADER_FETCH_SITE] = span_of_text("cross-site");
-    cr_assert_not_null(origin_refusal(&request, "*", &names), "a browser's word");
-    request.headers[HEADER_FETCH_SITE] = span_of("", 0);
-    request.headers[HEADER_ORIGIN] = span_of_text("http://a.example:4780");
-    request.headers[HEADER_HOST] = span_of_text("a.example:4780");
-    cr_assert_not_null(origin_refusal(&request, "*", &names), "no preflight stands before that");
+    cr_assert_eq(verdict(HOST, "http://localhost:5173", ""), ORIGIN_TRUSTED);
+    cr_assert_not(is_answered(HOST, "http://eu-1:8080", ""));
+    cr_assert_not(is_answered(HOST, "http://node.example:81", ""));
+    cr_assert_not(is_answered(HOST, "http://10.0.0.1:8080", ""));
 }
+
+static const char *setting = "*";
 
 /* Returns true if a request with this header counts as one from this machine. */
 static bool is_here(const char *from, enum http_header header, const char *value)
@@ -196,7 +238,7 @@ static bool is_here(const char *from, enum http_header header, const char *value
     cr_assert(net_parse(from, 0, &request.from));
     request.headers[HEADER_HOST] = span_of_text("127.0.0.1:4780");
     request.headers[header] = span_of_text(value);
-    return origin_is_this_machine(&request, &names);
+    return origin_is_this_machine(&request, setting, &names);
 }
 
 Test(origin, this_machine_is_no_other_sites_page_and_no_proxy)
@@ -213,7 +255,7 @@ Test(origin, this_machine_is_no_other_sites_page_and_no_proxy)
     cr_assert_not(is_here("127.0.0.1", HEADER_ORIGIN, "https://a.example"));
     cr_assert_not(is_here("127.0.0.1", HEADER_ORIGIN, "null"));
     cr_assert_not(is_here("127.0.0.1", HEADER_ORIGIN, "http://127.0.0.1:3000"), "another server");
-    names.is_local = true;
+    setting = "";
     cr_assert(is_here("127.0.0.1", HEADER_ORIGIN, "http://127.0.0.1:4781"), "another node's page");
     cr_assert_not(is_here("127.0.0.1", HEADER_ORIGIN, "null"));
 }
