@@ -63,9 +63,9 @@ def check_only_billing_reads(cluster, billing, home, reading_node, expected):
     """The intruder does get a later message, so its mailbox works."""
     web = Service(home, "web").start(home)
     cluster.wait_everywhere(lambda each: "billing-1" in each.peers(), 10, "it is listed")
+    assert web.read(reading_node, "wait=1") == []
     send(cluster.nodes[0], "for web")
     assert web.read(reading_node, "wait=4") == ["for web"]
-    assert web.read(reading_node, "wait=1") == []
     web.stop(home, cluster)
     assert billing.start(home).read(reading_node, "wait=4") == expected
 
