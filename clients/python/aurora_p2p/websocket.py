@@ -29,8 +29,8 @@ MISSING = ("WebSockets need the package websockets, 10.4 or later: "
 # smaller.
 MESSAGE_MAX_BYTES = 4 * 1024 * 1024
 # Longer messages are sent in fragments. Without the package's C extension, as on Debian 12, masking
-# copies a frame several times, and the C library maps new memory for each copy of 128 KiB or more.
-FRAGMENT_BYTES = 96 * 1024
+# copies a frame several times. Beyond 128 KiB in all, glibc maps and frees that memory every time.
+FRAGMENT_BYTES = 32 * 1024
 
 NORMAL, NOT_TEXT, NOT_UTF8 = 1000, 1003, 1007
 NO_CODE = 1005  # stands for a close frame without a code
