@@ -88,6 +88,9 @@ GUIDES = {
 ADAPTATIONS = [
     ("cluster/test_household.py", "roll_back(world.machines[name], address)", "pass"),
     ("docs/test_public_site.py", 'params=["today", "1.9.0"]', 'params=["today"]'),
+    # The tree has no objects, so the manual pages would make it compile everything.
+    ("packaging/test_systemd.py", '"-o", "all", "install"',
+     '*"-o all -o build/aurora -o build/aurora-node -o build/aurora-sim install".split()'),
     ("public/test_worker_guide.py", 'page_with_old_library(browser, lab.folder / "old")', '""'),
     ("public/test_worker_guide.py", 'assert "too old" in', "#"),
     ("support/installations.py", '"AURORA_TEST_BOOTS", "1"', '"AURORA_TEST_BOOTS", "2"'),
