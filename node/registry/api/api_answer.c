@@ -9,7 +9,7 @@
 
 /* --- Headers --- */
 
-/* The router refuses a page by the status, so every page may read what it gets, and learns why. */
+/* The router decides which pages are answered (origin.h), so "*" reveals nothing. */
 void api_put_origin(const struct api *api, struct http_exchange *exchange)
 {
     const char *allowed = api->options.cors_origin;

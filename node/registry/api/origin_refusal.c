@@ -38,11 +38,15 @@ static void explain_host(const struct api *api, const struct http_request *reque
              is_secure ? "https" : "http", name_copy(request->headers[HEADER_HOST], "HOST", name));
 }
 
+static bool has_list(const struct api *api)
+{
+    return strstr(api->options.cors_origin, "://") != NULL;
+}
+
 static void explain_page(const struct api *api, const struct http_request *request,
                          char out[REFUSAL_BYTES])
 {
     char name[NAME_BYTES];
-    const char *allowed = api->options.cors_origin;
     const char *origin = name_copy(request->headers[HEADER_ORIGIN], "ORIGIN", name);
 
     if (request->headers[HEADER_ORIGIN].len == 0)
@@ -54,16 +58,35 @@ static void explain_page(const struct api *api, const struct http_request *reque
                  "Origin: this node does not answer local files or sandboxed frames; serve the "
                  "page from localhost, or set `cors-origin = null` (--cors-origin), which any "
                  "site can then use");
-    else if (allowed[0] == '\0' || strcmp(allowed, "null") == 0)
+    else if (!has_list(api))
         snprintf(out, REFUSAL_BYTES,
                  "Origin: this node does not answer pages of other sites; if the page is yours, "
                  "set `cors-origin = %s` (--cors-origin)",
                  origin);
     else
         snprintf(out, REFUSAL_BYTES,
-                 "Origin: not in this node's CORS list; if the page is yours, append `,%s` to "
+                 "Origin: not in this node's list; if the page is yours, append `,%s` to "
                  "--cors-origin",
                  origin);
+}
+
+/* A page that a list excludes may not read the error. The browser's console then shows the value of
+ * Access-Control-Allow-Origin, so that is a hint. With a space or comma, it would be a list. */
+static void refuse_unlisted(struct api *api, struct http_exchange *exchange, const char *text)
+{
+    struct json_writer json;
+
+    api_json_begin(api, &json);
+    writer_put_string(&json, "error", text);
+    api_json_end(&json);
+    struct shared_text *body = api_scratch_body(api, exchange);
+    if (body == NULL)
+        return;
+    http_answer_begin(exchange, 403);
+    http_answer_body(exchange, "application/json", body);
+    HTTP_PUT_LINE(exchange, "Access-Control-Allow-Origin: not-listed;see--cors-origin");
+    HTTP_PUT_LINE(exchange, "Cache-Control: no-store\r\nVary: Origin");
+    http_answer_end(exchange);
 }
 
 void origin_refuse(struct api *api, const struct http_request *request,
@@ -80,5 +103,8 @@ void origin_refuse(struct api *api, const struct http_request *request,
     if (log_limit_pass(&limits[is_host], api->http.now_ms, &repeated))
         log_say(LOG_LEVEL_INFO, "http.page_refused", "a web page's request was refused",
                 log_text("reason", text), log_number("repeated", repeated));
-    api_error(api, exchange, 403, text);
+    if (has_list(api))
+        refuse_unlisted(api, exchange, text);
+    else
+        api_error(api, exchange, 403, text);
 }

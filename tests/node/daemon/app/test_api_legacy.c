@@ -162,6 +162,8 @@ Test(api_legacy, a_refused_page_can_read_which_line_to_add)
         answers_to("Sec-Fetch-Site: cross-site\r\n", "GET", "/discover", NULL, 403, "address bar"));
     stage->api.options.cors_origin = "https://a.example";
     cr_assert(answers_to(EVIL, "GET", "/discover", NULL, 403, "append `,https://evil.example`"));
+    cr_assert(
+        answers_to(EVIL, "GET", "/discover", NULL, 403, "Origin: not-listed;see--cors-origin"));
 }
 
 /* A page that polls the node must always see the current state, so browsers must not use cached
