@@ -24,7 +24,7 @@ class Service:
         self.archetype, self.token = archetype, token_of(node, f"register:{archetype}")
         self.headers, self.handled = {"X-Api-Key": self.token}, set()
 
-    def start(self, node):
+    def register(self, node):
         body = {"peer_id": "billing-1", "port": 9000, "archetypes": [self.archetype]}
         response = node.post("/v1/peers", body, headers={"X-Api-Key": self.token})
         assert response.status_code == 200, response.text
@@ -53,7 +53,7 @@ def send(node, data):
 
 
 def stopped_billing(cluster, node):
-    billing = Service(node, "billing").start(node)
+    billing = Service(node, "billing").register(node)
     cluster.wait_everywhere(lambda each: "billing-1" in each.peers(), 10, "it is listed")
     billing.stop(node, cluster)
     return billing
@@ -61,13 +61,13 @@ def stopped_billing(cluster, node):
 
 def check_only_billing_reads(cluster, billing, home, reading_node, expected):
     """The intruder does get a later message, so its mailbox works."""
-    web = Service(home, "web").start(home)
+    web = Service(home, "web").register(home)
     cluster.wait_everywhere(lambda each: "billing-1" in each.peers(), 10, "it is listed")
     assert web.read(reading_node, "wait=1") == []
     send(cluster.nodes[0], "for web")
     assert web.read(reading_node, "wait=4") == ["for web"]
     web.stop(home, cluster)
-    assert billing.start(home).read(reading_node, "wait=4") == expected
+    assert billing.register(home).read(reading_node, "wait=4") == expected
 
 
 @pytest.mark.parametrize("home, reading", [(0, 0), (1, 1), (1, 0)])
@@ -83,16 +83,16 @@ def test_message_that_waits_for_a_mailbox_does_not_follow_the_id(cluster, start)
     """The node offers a message for some seconds, to whichever node becomes the ID's home."""
     first, second = start("write", 2)
     cluster.wait_all_alive()
-    billing, web = Service(first, "billing").start(first), Service(first, "web")
+    billing, web = Service(first, "billing").register(first), Service(first, "web")
     sender = shown(token_of(first, "send"))
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         sent = pool.submit(requests.post, first.url(MAILBOX), json="invoice", timeout=30, **sender)
         wait_until(lambda: first.metric("aurora_messages_only_here"), 10, "it is queued")
         billing.stop(first, cluster)
-        assert web.start(second).read(second) == []
+        assert web.register(second).read(second) == []
         assert sent.result().ok
     web.stop(second, cluster)
-    assert billing.start(second).read(second, "wait=4") == ["invoice"]
+    assert billing.register(second).read(second, "wait=4") == ["invoice"]
 
 
 def test_restart_keeps_the_archetypes_of_messages_and_names(cluster, start):  # noqa: F811
@@ -134,7 +134,7 @@ async def test_visitor_gets_only_the_messages_of_visitors(cluster):
         assert await intruder.status("heartbeat") == 200 and intruder.messages == []
         await intruder.request("goodbye")
         wait_until(lambda: "billing-1" not in node.peers(), 10, "the visitor has gone")
-        assert billing.start(node).read(node) == ["before", "after"]
+        assert billing.register(node).read(node) == ["before", "after"]
 
         page = await visitor.page("visitor-1")
         assert node.post("/v1/peers/visitor-1/messages", "hello").ok
@@ -154,14 +154,14 @@ def test_agent_neither_reads_nor_takes_over_the_mailbox(cluster, start):  # noqa
     response = node.post("/mcp/billing-1", call, headers=agent.headers)
     assert response.json()["result"]["content"][0]["text"].startswith("No new messages")
     agent.stop(node, cluster)
-    assert billing.start(node).read(node) == ["before", "after"]
+    assert billing.register(node).read(node) == ["before", "after"]
 
 
 def test_acknowledging_a_message_does_not_reveal_it(cluster, start):  # noqa: F811
     (node,) = start("write")
     stopped_billing(cluster, node)
     message_id = send(node, "invoice")
-    assert Service(node, "web").start(node).read(node, f"had={message_id}&recent=true") == []
+    assert Service(node, "web").register(node).read(node, f"had={message_id}&recent=true") == []
 
 
 @pytest.mark.parametrize("permission", ["register", "register:*/billing-1", "admin"])
@@ -183,15 +183,15 @@ def test_messages_cross_an_upgrade_and_a_rollback(cluster, start):  # noqa: F811
     send(first, "queued by the previous release")
     first.replace(today).wait_converged()
     cluster.wait_all_alive()
-    assert billing.start(first).read(first) == ["queued by the previous release"]
+    assert billing.register(first).read(first) == ["queued by the previous release"]
     billing.stop(first, cluster)
 
     for data in 1, 2:
         send(first, data)
-    assert billing.start(second).read(second, "wait=4") == [1, 2]
+    assert billing.register(second).read(second, "wait=4") == [1, 2]
     billing.stop(second, cluster)
 
-    assert billing.start(first).read(first, "wait=0") == []
+    assert billing.register(first).read(first, "wait=0") == []
     wait_until(lambda: "billing-1" in second.peers(), 10, "it is listed")
     send(first, "lent")
     assert billing.read(second, "wait=4") == ["lent"]
@@ -199,5 +199,5 @@ def test_messages_cross_an_upgrade_and_a_rollback(cluster, start):  # noqa: F811
 
     send(first, "rolled back")
     first.replace(previous).wait_converged()
-    assert billing.start(first).read(first, "wait=4") == ["rolled back"]
+    assert billing.register(first).read(first, "wait=4") == ["rolled back"]
     assert not first.said("journal.damaged")

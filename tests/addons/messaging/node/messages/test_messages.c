@@ -164,11 +164,22 @@ Test(messages, a_text_that_is_too_long_as_json_is_refused)
     cr_assert(answers("POST", "/v1/peers/kai/messages", quotes, 413, "message exceeds 1 MiB"));
 }
 
+/* A message to an unknown name is held until the other nodes could report its archetypes. */
+static void inquiry_times_out(void)
+{
+    uint64_t request = 0;
+
+    cr_assert_eq(next_letter(&request).len, 0U);
+    stage->api.http.now_ms += INQUIRY_MS;
+    messages_on_time(&stage->api);
+}
+
 Test(messages, an_unknown_name_is_refused)
 {
     uint64_t request = 0;
     struct http_conn *sender = conn_told(WRITE);
 
+    inquiry_times_out();
     cr_assert_gt(next_letter(&request).len, 0U);
     reply(request, RESULT_UNKNOWN_PEER);
     cr_assert(hears(sender, 404, "\"peer_id\":\"kai\""));
@@ -180,6 +191,7 @@ Test(messages, a_name_is_unknown_however_many_write_to_it)
     uint64_t request = 0;
     struct http_conn *first = conn_told(WRITE), *second = conn_told(WRITE);
 
+    inquiry_times_out();
     cr_assert_gt(next_letter(&request).len, 0U);
     reply(request, RESULT_UNKNOWN_PEER);
     cr_assert_gt(next_letter(&request).len, 0U);
