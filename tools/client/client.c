@@ -235,7 +235,8 @@ const char *client_reason(const char *url, const char *error)
     if (error != NULL && strncmp(error, "no such path", 12) == 0)
         snprintf(text, sizeof text, "no such path: either the URL is wrong, or " CLIENT_TOO_OLD,
                  url);
-    else if (error != NULL && strstr(error, "unknown query parameter") != NULL)
+    else if (error != NULL && (strstr(error, "unknown query parameter") != NULL ||
+                               strstr(error, "unknown field;") != NULL))
         snprintf(text, sizeof text, CLIENT_TOO_OLD " (%s)", url, error);
     else
         return error;

@@ -215,6 +215,7 @@ class AuroraP2PClient(Asker, Messenger, Linker):
             self._nodes, self._registration, worker, told, self._mailbox.take,
             self._mailbox.has_room, self._inbox.withdraw,
         )
+        self._life.keeper.on_too_old = self._receiver.set_fault
         self._life.listens = bool(self._callbacks.listed["on_message"])
         self._watches = weakref.WeakSet()
         self._tellers = weakref.WeakSet()

@@ -68,6 +68,8 @@ class Keeper(Changing):
         self._broke_at = -URGENT_S
         self._fault: AuroraError | None = None
         self._token: str | None = None  # the access token of the last attempt to connect
+        # Gets the error if all nodes are too old, and None after any other attempt to connect.
+        self.on_too_old: Callable[[NodeTooOld | None], None] = lambda error: None
 
     @property
     def connection(self) -> Connection | None:
@@ -189,6 +191,7 @@ class Keeper(Changing):
             connection = await self._nodes.first(self._open)
         except (AuroraRefused, AuroraUnavailable) as error:
             self._fault = error
+            self.on_too_old(error if isinstance(error, NodeTooOld) else None)
             if not _is_lasting(error):
                 raise
             log.info("sending heartbeats over plain HTTP: %s", error)
@@ -200,6 +203,7 @@ class Keeper(Changing):
         self._newest, self._opened_at = connection, time.monotonic()
         if self._are_too_old():
             self._fault = None
+            self.on_too_old(None)
         connection.task.add_done_callback(lambda _: self._broke(connection))
         self.changed()
         return True

@@ -128,6 +128,12 @@ class Receiver:
         self._confirms: dict[str, Callable[[], Any]] = {}
         self._wakers: set[Callable[[], Any]] = set()
         self._lock = threading.RLock()
+        self._fault: AuroraError | None = None
+
+    def set_fault(self, error: AuroraError | None) -> None:
+        """Makes receive() raise this error instead of waiting for messages that cannot arrive."""
+        self._fault = error
+        self._wake()
 
     def add(self, fields: dict[str, Any], confirm: Callable[[], Any] | None = None) -> None:
         """Takes a message, unless it is a copy that a new connection has delivered."""
@@ -160,6 +166,8 @@ class Receiver:
                 if "message" not in fields or fields["message"] not in self._handled:
                     return fields
                 self._confirm(fields["message"])
+        if (fault := self._fault) is not None:
+            raise fault.with_traceback(None)
         return None
 
     @contextlib.contextmanager

@@ -28,7 +28,7 @@ def too_old(node: Node) -> str:
 def test_command_fails_and_names_the_node(old: Node) -> None:
     for words in ("send p hello", "listen q", "ask web hello", "serve -- cat", "services",
                   "services --all", "peers --serving", "watch --serving",
-                  "watch --serving --exec cat"):  # fmt: skip
+                  "watch --serving --exec cat", "weight p 5"):  # fmt: skip
         done = ended(AURORA, "--node", old.http, *words.split(), env=environment(), input="")
         assert (done.returncode, done.stdout) == (REFUSED, ""), words
         assert too_old(old) in done.stderr, words

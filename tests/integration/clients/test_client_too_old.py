@@ -7,6 +7,7 @@ from typing import Any, Callable
 
 import pytest
 
+from aurora_p2p import AuroraError, AuroraP2PClient
 from drivers import SOON_S, Client, Make, Refusal, kept
 from harness import Cluster, Node, wait_until
 from python_stage import answer, answers, record, scripted_node, scripted_stream, snapshot
@@ -59,6 +60,18 @@ def test_heartbeats_report_an_old_node_and_resume_after_its_upgrade(old: Node, m
     old.replace(program(TODAY)).wait_converged()
     wait_until(lambda: client.state() == "registered", 40, "it is registered again")
     client.send(client.peer_id, "hello")
+
+
+def test_receive_in_python_reports_an_old_node_until_its_upgrade(old: Node) -> None:
+    with AuroraP2PClient(old.url(""), "reader", heartbeat_interval=1) as client:
+        client.register()
+        with pytest.raises(AuroraError, match="too old for this client") as caught:
+            client.receive(SOON_S)
+        assert caught.value.code == "unsupported"
+        old.replace(program(TODAY)).wait_converged()
+        wait_until(lambda: client.state == "registered", 40, "it is registered again")
+        client.send("reader", "hello")
+        assert client.receive(SOON_S).data == "hello"
 
 
 def test_newer_node_is_used_instead(old: Node, nodes: list[Node], make: Make) -> None:
