@@ -66,16 +66,21 @@ published_convert() {
     settings_save
 }
 
+# Every upgrade runs this, so it must neither wait for long nor need jq.
+cluster_has_public_token() {
+    local pattern='"rights": *"([^"]* )?public[ "]'
+    [[ $("$BIN/aurora" --timeout 5 token list --json 2>/dev/null) =~ $pattern ]]
+}
+
 # Needs the new release's node. If that is stopped, the hourly run converts the setting later.
-# A site that was set up by hand has a public token, but may lack jq.
+# A site that was set up by hand has only its public token, and may lack jq.
 published_upgrade() {
     if ! systemctl -q is-active aurora; then
         [[ ! $name ]] || echo "Visitors see only published services. Once the node runs, list the" \
             "others with: sudo aurora peers --hidden true"
         return 0
     fi
-    [[ $name || $(aurora token list --json 2>/dev/null) =~ \"rights\":\ *\"([^\"]*\ )?public[\ \"] ]] ||
-        return 0
+    [[ $name ]] || cluster_has_public_token || return 0
     if [[ $publish_peers && ! $is_invited ]]; then
         published_convert
         return

@@ -286,7 +286,9 @@ def test_systemd_upgrades_a_public_site(packages, tmp_path):
         host = PublicHost(lab, 1)
         install_packages(host, release_packages(tmp_path / "release"))
         host.public(UP)
-        assert "Upgraded the public site" in install_packages(host, packages.values())
+        host.sh("aurora register payroll --archetype db --port 4780 --check tcp --ttl 1h")
+        output = install_packages(host, packages.values())
+        assert "Upgraded the public site" in output and "these services: db\n" in output
         host.sh("nft flush ruleset")
         wait_until(lambda: host.sh("nft list tables"), 60, "the relay has its rules")
         assert host.hourly_run() == 0
