@@ -106,6 +106,9 @@ node_restore() {
             echo "The node stays in its cluster. Remove this host from the site's A records."
         fi
         node_write "$kept"
+        # If the user's own `http` leaves loopback, the node cannot start without `access`.
+        "$BIN/aurora-node" --check-service >/dev/null 2>&1 || (($? != 2)) || [[ $kept ]] ||
+            node_write 'access = all'
     fi
     [[ -e $CONFIG/settings && -d /run/systemd/system ]] || return 0
     unit_control try-restart aurora || true

@@ -137,3 +137,11 @@ def test_it_works_behind_a_web_server_and_can_require_tokens(lab: Lab) -> None:
     host.public("down")
     assert re.search("port 443 is in use by nginx.*--behind-proxy", host.public(UP, 3))
     assert lab.status("/own") == 204
+
+
+def test_down_keeps_access_if_the_node_cannot_start_without_it(lab: Lab) -> None:
+    host = lab.installed_host()
+    host.public(UP)
+    host.sh("echo http = 0.0.0.0 >>/etc/aurora/node.conf; systemctl restart aurora")
+    host.public("down")
+    host.sh("aurora status --wait; grep -x 'access = all' /etc/aurora/node.conf")
