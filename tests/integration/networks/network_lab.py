@@ -106,6 +106,7 @@ class Site:
         permissions = [f"--can={name}" for name in ("public", "read", "register", "send")]
         self.token, _ = wait_until(lambda: self.servers[0].aurora("token", "new", *permissions),
                                    TIMEOUT_S, "the node issues a token")  # fmt: skip
+        self.reader_token = self.servers[0].aurora("token", "new", "--can=read")
         self.wait_healthy()
 
     def get(self, path: str, server: Server, device: Device | None = None) -> dict[str, Any]:
@@ -124,7 +125,7 @@ class Site:
 
         def is_healthy(server: Server) -> bool:
             text = server.run("sh", "-c", 'curl -s --noproxy "*" "$@" || true', "-",
-                              "-H", f"X-Api-Key: {self.token}", "-H", "X-Real-IP: 198.51.100.1",
+                              "-H", f"X-Api-Key: {self.reader_token}",
                               "127.0.0.1:4780/v1/peers?archetype=turn&health=healthy")
             return text.count('"peer_id"') == 2 * self.host_count and bool(self.relay_urls(server))
 
