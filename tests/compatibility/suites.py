@@ -88,6 +88,9 @@ GUIDES = {
 ADAPTATIONS = [
     ("cluster/test_household.py", "roll_back(world.machines[name], address)", "pass"),
     ("docs/test_public_site.py", 'params=["today", "1.9.0"]', 'params=["today"]'),
+    # The lab waits for its relays in a list, but visitors get them only from /v1/ice.
+    ("networks/network_lab.py", 'f"X-Api-Key: {self.token}", "-H", "X-Real-IP: 198.51.100.1"',
+     '"X-Api-Key: " + server.aurora("token", "new", "--can=read")'),
     # The tree has no objects, so the manual pages would make it compile everything.
     ("packaging/test_systemd.py", '"-o", "all", "install"',
      '*"-o all -o build/aurora -o build/aurora-node -o build/aurora-sim install".split()'),
