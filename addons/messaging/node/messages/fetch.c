@@ -127,6 +127,22 @@ void fetch_on_copies(struct api *api, uint64_t node, const struct message_note *
     fetch_follow(api, receiver);
 }
 
+size_t mailbox_rest_count(const struct api *api, struct span peer_id)
+{
+    const struct receiver *receiver = receiver_find(&messages_of(api)->store, peer_id);
+
+    return receiver != NULL && receiver->mailbox != NULL ? receiver->mailbox->rest_count : 0;
+}
+
+size_t mailbox_copy_count(const struct api *api, struct span peer_id)
+{
+    const struct receiver *receiver = receiver_find(&messages_of(api)->store, peer_id);
+
+    return receiver != NULL && receiver->mailbox != NULL && receiver->mailbox->is_remote
+               ? receiver->count
+               : 0;
+}
+
 /* --- The home node --- */
 
 /* Another node's request, which waits here like any other reader. */

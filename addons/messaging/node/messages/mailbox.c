@@ -80,22 +80,6 @@ struct permit mailbox_reader_permit(const struct api *api, const struct mailbox_
     return reader->is_node ? ANY_READER : caller_permit(api, &caller, WRITE_AS_OWNER);
 }
 
-size_t mailbox_rest_count(const struct api *api, struct span peer_id)
-{
-    const struct receiver *receiver = receiver_find(&messages_of(api)->store, peer_id);
-
-    return receiver != NULL && receiver->mailbox != NULL ? receiver->mailbox->rest_count : 0;
-}
-
-size_t mailbox_copy_count(const struct api *api, struct span peer_id)
-{
-    const struct receiver *receiver = receiver_find(&messages_of(api)->store, peer_id);
-
-    return receiver != NULL && receiver->mailbox != NULL && receiver->mailbox->is_remote
-               ? receiver->count
-               : 0;
-}
-
 static bool has_any(const struct receiver *receiver, struct permit permit)
 {
     return next_shown(receiver, permit, TAILQ_FIRST(&receiver->messages)) != NULL;
@@ -331,26 +315,6 @@ void mailbox_open_at_home(struct api *api, struct span peer_id, uint64_t node, b
         reader_follow(api, receiver, node);
     mailbox_list(api, receiver);
     receiver_continue(api, receiver);
-}
-
-bool mailbox_record_is_listing(const struct record *record)
-{
-    struct health health;
-
-    if (record->peer.archetype_count != 1 || record->peer.port != 0 ||
-        !span_equal(record->peer.archetypes[0], span_of_text(AGENT_ARCHETYPE)) ||
-        record->peer.ttl_s != MAILBOX_TTL_S)
-        return false;
-    (void)health_read(record, &health);
-    return health.at.family == ADDR_NONE && !health.is_static;
-}
-
-bool mailbox_is_listing(const struct view_peer *peer)
-{
-    struct record record;
-
-    statement_record_of(peer->record, &record);
-    return mailbox_record_is_listing(&record);
 }
 
 /* Returns true if the peer's home node is another one that can be asked for its messages. */

@@ -17,7 +17,7 @@
  * is a line feed, so release 1.11.0 skips the entry as an invalid message. */
 static const uint8_t archetypes_header[2 + 8 + 8 + 1 + 1] = {1, '\n'};
 
-static void put_archetypes(struct buffer *out, struct span archetypes)
+static void put_archetypes_entry(struct buffer *out, struct span archetypes)
 {
     if (archetypes.len == 0)
         return;
@@ -25,7 +25,7 @@ static void put_archetypes(struct buffer *out, struct span archetypes)
     bytes_put_text(out, archetypes, 4);
 }
 
-static struct span take_archetypes(struct bytes_reader *reader)
+static struct span take_archetypes_entry(struct bytes_reader *reader)
 {
     struct bytes_reader ahead = *reader;
     struct span header = bytes_take(&ahead, sizeof archetypes_header);
@@ -107,7 +107,7 @@ void message_batch_add(struct buffer *out, const struct message_head *head, stru
     bytes_put_text(out, head->from, 1);
     bytes_put_text(out, head->token_id, 1);
     bytes_put_text(out, data, 4);
-    put_archetypes(out, head->archetypes);
+    put_archetypes_entry(out, head->archetypes);
 }
 
 bool message_batch_read(struct span text, struct message_batch *batch)
@@ -131,6 +131,6 @@ bool message_batch_next(struct message_batch *batch, struct message_head *head, 
     head->from = bytes_take_text(&batch->messages, 1);
     head->token_id = bytes_take_text(&batch->messages, 1);
     *data = bytes_take_text(&batch->messages, 4);
-    head->archetypes = take_archetypes(&batch->messages);
+    head->archetypes = take_archetypes_entry(&batch->messages);
     return !batch->messages.is_short;
 }

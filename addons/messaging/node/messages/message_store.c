@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "addons/messaging/node/messages/message_file.h"
+#include "addons/messaging/node/messages/recipient.h"
 #include "base/mem.h"
 #include "node/cluster/view/view.h"
 #include "node/registry/api/limits.h"
@@ -115,6 +116,13 @@ static void name_remember(struct message_store *store, struct receiver *receiver
 void receiver_gone(struct message_store *store, struct span name, uint64_t wall_ms)
 {
     name_remember(store, receiver_get(store, name), wall_ms, false);
+}
+
+void receiver_follow(struct message_store *store, struct receiver *receiver,
+                     const struct record *record)
+{
+    if (recipient_follow(receiver, record) && receiver->gone_ms != 0)
+        message_file_name(store, receiver);
 }
 
 void receiver_has_written(struct message_store *store, struct span name, uint64_t wall_ms)

@@ -5,7 +5,6 @@
 #include "addons/messaging/node/messages/delivery.h"
 #include "addons/messaging/node/messages/message_file.h"
 #include "addons/messaging/node/messages/message_key.h"
-#include "addons/messaging/node/messages/recipient.h"
 #include "addons/messaging/node/messages/switched_off.h"
 #include "base/mem.h"
 #include "node/registry/api/api_command.h"
@@ -91,7 +90,7 @@ void messages_on_update(struct api *api, const struct gossip_event *event,
                                               : receiver_find(&messages->store, peer_id);
     if (receiver == NULL)
         return;
-    recipient_follow(&messages->store, receiver, record);
+    receiver_follow(&messages->store, receiver, record);
     if (is_remembered)
         receiver_gone(&messages->store, peer_id, messages_wall_ms(api));
     mailbox_on_update(api, receiver, is_down ? NULL : record);

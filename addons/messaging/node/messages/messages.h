@@ -12,6 +12,7 @@
 #pragma once
 
 #include "addons/messaging/node/messages/early_acks.h"
+#include "addons/messaging/node/messages/mailbox_listing.h"
 #include "addons/messaging/node/messages/message_clock.h"
 #include "addons/messaging/node/messages/message_head.h"
 #include "addons/messaging/node/messages/message_store.h"
@@ -123,19 +124,12 @@ struct mailbox_reader {
     void (*wake)(struct api *, struct mailbox_reader *, enum gossip_result);
 };
 
-/* Archetype of agents that use MCP, and of other peers that read messages without having
- * registered. */
-#define AGENT_ARCHETYPE "agent"
-
 /* Makes the peer's messages readable on this node. Call this for each read request.
  *
  * A peer that does not exist is registered as `listing` for MAILBOX_TTL_S, and such a listing
  * follows its reader from node to node. Any other peer stays where and as it is, and only gets a
  * heartbeat, unless it has a check. `shown` is the client's lease token, or empty. */
 void mailbox_open(struct api *, struct gossip_registration *listing, struct span shown);
-/* Returns true if the peer's record is one that reading a mailbox creates. */
-bool mailbox_is_listing(const struct view_peer *);
-bool mailbox_record_is_listing(const struct record *);
 /* Calls reader->wake as soon as the peer has an unread message, or at `until_ms` if there is none.
  * Call mailbox_open first. */
 void mailbox_wait(struct api *, struct span peer_id, struct mailbox_reader *, uint64_t until_ms);

@@ -2,8 +2,7 @@
 /* recipient.c - the archetypes of a queued message's recipient, which decide who may read it */
 #include "addons/messaging/node/messages/recipient.h"
 
-#include "addons/messaging/node/messages/message_file.h"
-#include "addons/messaging/node/messages/messages.h"
+#include "addons/messaging/node/messages/mailbox_listing.h"
 #include "base/text.h"
 #include "gossip/lease/permit.h"
 
@@ -36,8 +35,7 @@ void recipient_remember(struct receiver *receiver, struct span archetypes)
     receiver->archetypes = blob_new(archetypes);
 }
 
-void recipient_follow(struct message_store *store, struct receiver *receiver,
-                      const struct record *record)
+bool recipient_follow(struct receiver *receiver, const struct record *record)
 {
     char room[RECIPIENT_ARCHETYPES_MAX_BYTES];
     struct buffer list;
@@ -45,11 +43,11 @@ void recipient_follow(struct message_store *store, struct receiver *receiver,
     /* Reading a stopped peer's mailbox lists it as an agent. If that counted, the peer could not
      * read its later messages, and a token for agents could. */
     if (receiver->archetypes != NULL && mailbox_record_is_listing(record))
-        return;
+        return false;
     buffer_init_in(&list, room, sizeof room);
     if (record->peer.is_visitor) {
         if (receiver->archetypes != NULL && !is_of_visitor(blob_span(receiver->archetypes)))
-            return;
+            return false;
         buffer_add_text(&list, "\n");
     }
     for (size_t i = 0; i < record->peer.archetype_count; i++) {
@@ -59,10 +57,9 @@ void recipient_follow(struct message_store *store, struct receiver *receiver,
     if (record->peer.archetype_count == 0)
         buffer_add_text(&list, "\n");
     if (span_equal(buffer_span(&list), recipient_text(receiver->archetypes)))
-        return;
+        return false;
     recipient_remember(receiver, buffer_span(&list));
-    if (receiver->gone_ms != 0)
-        message_file_name(store, receiver);
+    return true;
 }
 
 /* Returns a list that is likely to be the same as the message's, so that they can share memory. */

@@ -28,8 +28,9 @@
 struct span recipient_text(const struct blob *archetypes);
 /* Returns true if the text is empty or a valid list. */
 bool recipient_is_valid(struct span archetypes);
-/* Remembers the archetypes of the receiver's current or last record. */
-void recipient_follow(struct message_store *, struct receiver *, const struct record *);
+/* Remembers the archetypes of the receiver's current or last record. Returns true if they have
+ * changed, which receiver_follow saves. */
+bool recipient_follow(struct receiver *, const struct record *);
 /* Sets the receiver's archetypes to a valid list, unless that is empty. Saves nothing. */
 void recipient_remember(struct receiver *, struct span archetypes);
 /* Attaches a valid list to a queued message that has none. */
