@@ -3,6 +3,7 @@
 #include "gossip/news.h"
 
 #include "gossip/core/signing.h"
+#include "gossip/membership/sighting.h"
 #include "gossip/state.h"
 
 /* A member refutes all accusations at once, so it is sent only the first few. */
@@ -27,9 +28,9 @@ static enum news_verdict apply_alive(struct gossip *g, struct member *from, stru
     return verdict;
 }
 
-/* Verifies news from a newer protocol version, which we cannot read. If a known member has signed
- * it, we pass it on. It cannot circulate forever, because each part of the broadcast tree is served
- * only once. */
+/* Verifies a sighting, or news from a newer protocol version, which we cannot read. If a known
+ * member has signed it, we pass it on. It cannot circulate forever, because each part of the
+ * broadcast tree is served only once. */
 static enum news_verdict apply_later(struct gossip *g, struct span statement)
 {
     struct later_news news;
@@ -39,6 +40,9 @@ static enum news_verdict apply_later(struct gossip *g, struct span statement)
     if (signer == NULL || signer->life->epoch != news.epoch)
         return NEWS_UNREAD;
     struct blob *blob = signing_verify(g, statement, STATEMENT_LATER_NEWS, &signer->life->id);
+    struct sighting sighting;
+    if (blob != NULL && sighting_read(statement, &sighting))
+        outdated_on_sighting(g, &sighting);
     blob_release(blob);
     return blob == NULL ? NEWS_BAD : NEWS_KNOWN;
 }

@@ -8,6 +8,15 @@
 #include "gossip/membership/outbox.h"
 #include "gossip/membership/own.h"
 #include "gossip/membership/path.h"
+#include "gossip/membership/sighting.h"
+#include "gossip/spread/spread.h"
+
+/* A sign of life is ignored for this long after the last one, or after a sighting. So the whole
+ * cluster broadcasts about one sighting per outdated node in this time. */
+#define OUTDATED_RENEW_MS 4000
+/* After this much silence, about OUTDATED_ASKERS members send JOINs, however large the cluster. */
+#define OUTDATED_QUIET_MS 5000
+#define OUTDATED_ASKERS   4
 
 /* Returns true if the node has since joined with a supported release. */
 static bool is_upgraded(const struct gossip *g, uint64_t tag, uint64_t epoch)
@@ -44,9 +53,11 @@ static struct outdated_node *outdated_entry_for(struct gossip *g, uint64_t tag)
     return unused;
 }
 
-enum news_verdict outdated_on_alive(struct gossip *g, struct span statement,
-                                    const struct alive *alive)
+/* Stores the ALIVE, and sets *out to its entry, or to NULL if it gets none. */
+static enum news_verdict outdated_store(struct gossip *g, struct span statement,
+                                        const struct alive *alive, struct outdated_node **out)
 {
+    *out = NULL;
     if (is_upgraded(g, node_tag(&alive->id), alive->epoch))
         return NEWS_STALE;
     struct outdated_node *node = outdated_entry_for(g, node_tag(&alive->id));
@@ -56,13 +67,51 @@ enum news_verdict outdated_on_alive(struct gossip *g, struct span statement,
         struct blob *blob = signing_verify(g, statement, STATEMENT_ALIVE, &alive->id);
         if (blob == NULL)
             return NEWS_BAD;
-        if (node->life == NULL)
+        if (node->life == NULL) {
             event_status_soon(g);
+            node->heard_ms = 0;
+        }
         node_clear(node);
         node->life = life_read(blob);
     }
-    node->heard_ms = g->now.mono_ms;
+    *out = node;
     return NEWS_KNOWN;
+}
+
+static struct blob *sighting_of(struct gossip *g, const struct outdated_node *node)
+{
+    struct sighting sighting = {g->now.mono_ms - node->heard_ms, blob_span(node->life->statement)};
+    return sighting_sign(g, &sighting);
+}
+
+enum news_verdict outdated_on_alive(struct gossip *g, struct span statement,
+                                    const struct alive *alive)
+{
+    struct outdated_node *node;
+    enum news_verdict verdict = outdated_store(g, statement, alive, &node);
+    if (node == NULL ||
+        (node->heard_ms != 0 && g->now.mono_ms < node->heard_ms + OUTDATED_RENEW_MS))
+        return verdict;
+    node->heard_ms = g->now.mono_ms;
+    struct blob *sighting = g->is_leaving ? NULL : sighting_of(g, node);
+    if (sighting != NULL)
+        spread_news(g, sighting);
+    blob_release(sighting);
+    return verdict;
+}
+
+/* A sighting keeps its age and causes no broadcast, so members cannot prolong each other's reports.
+ */
+void outdated_on_sighting(struct gossip *g, const struct sighting *sighting)
+{
+    struct outdated_node *node;
+    struct alive alive;
+    if (sighting->age_ms >= OUTDATED_SILENCE_MS || !statement_read_alive(sighting->alive, &alive) ||
+        alive.protocol_version >= PROTOCOL_VERSION_MIN)
+        return;
+    (void)outdated_store(g, sighting->alive, &alive, &node);
+    if (node != NULL && g->now.mono_ms > node->heard_ms + sighting->age_ms)
+        node->heard_ms = g->now.mono_ms - sighting->age_ms;
 }
 
 const struct life *outdated_first(const struct gossip *g)
@@ -77,15 +126,20 @@ void outdated_pass_on(struct gossip *g, struct member *to)
 {
     uint8_t bytes[WIRE_NEWS_BYTES];
     const struct life *life = outdated_first(g);
-    if (life == NULL)
+    struct blob *sighting = life != NULL ? sighting_of(g, outdated_entry_for(g, life->tag)) : NULL;
+    if (sighting == NULL)
         return;
-    struct wire_message news = wire_news_of(blob_span(life->statement), bytes);
+    struct wire_message news = wire_news_of(blob_span(sighting), bytes);
     outbox_send(g, to, PRIORITY_MEMBERSHIP, &news);
+    blob_release(sighting);
 }
 
 static void node_ask(struct gossip *g, struct outdated_node *node)
 {
     node->asked_ms = g->now.mono_ms;
+    uint32_t live = (uint32_t)g->members->counts[MEMBER_ALIVE];
+    if (live > OUTDATED_ASKERS && prng_below(&g->prng, live) >= OUTDATED_ASKERS)
+        return;
     for (size_t i = 0; i < node->life->address_count; i++) {
         const struct addr *addr = &node->life->addresses[i];
         if (path_has_family(g, addr->family) && !own_has_address(g, addr))
@@ -99,7 +153,8 @@ void outdated_check(struct gossip *g)
         struct outdated_node *node = &g->members->outdated[i];
         if (!counts_as_running(g, node))
             node_clear(node);
-        else if (!g->is_leaving && g->now.mono_ms >= node->asked_ms + OUTDATED_ASK_MS)
+        else if (!g->is_leaving && g->now.mono_ms >= node->heard_ms + OUTDATED_QUIET_MS &&
+                 g->now.mono_ms >= node->asked_ms + OUTDATED_ASK_MS)
             node_ask(g, node);
     }
 }

@@ -4,7 +4,7 @@
  * Such a node is not admitted as a member, so this node lacks its peers, and must not claim to have
  * converged. The failure detector does not watch it either. Instead, it counts as running for
  * OUTDATED_SILENCE_MS after its signed ALIVE last arrived, from itself or from a member that lists
- * it as alive. Meanwhile it gets JOINs, which every release answers with its ALIVE. */
+ * it as alive, here or at another member (sighting.h). JOINs make a silent one repeat it. */
 #pragma once
 
 #include <stdint.h>
@@ -29,7 +29,7 @@ struct outdated_node {
 enum news_verdict outdated_on_alive(struct gossip *, struct span statement, const struct alive *);
 /* Returns the ALIVE of one that is running, or NULL. */
 const struct life *outdated_first(const struct gossip *);
-/* Sends that ALIVE to a joining member, which would not find it in our member list. */
+/* Sends a sighting of it to a joining member, which would not find it in our member list. */
 void outdated_pass_on(struct gossip *, struct member *to);
 /* Called about once a second. Sends the JOINs, and drops nodes that have stopped or been upgraded.
  */

@@ -6,6 +6,7 @@
  * A node that has already received the payload some other way still has to forward it within its
  * arc, because nobody else will. Arcs get smaller with every hop, so packets can't circulate
  * forever. */
+#include "gossip/membership/sighting.h"
 #include "gossip/spread/spread.h"
 
 #include <assert.h>
@@ -525,7 +526,9 @@ static void spread_payload(struct gossip *g, struct payload *payload)
 void spread_news(struct gossip *g, struct blob *statement)
 {
     uint8_t bytes[WIRE_NEWS_BYTES];
-    bool is_of_member = statement_kind_of(blob_span(statement)) != STATEMENT_HEAD;
+    struct sighting sighting; /* not repeated with later probes, where its age would be wrong */
+    bool is_of_member = statement_kind_of(blob_span(statement)) != STATEMENT_HEAD &&
+                        !sighting_read(blob_span(statement), &sighting);
     if (is_of_member && g->policy.variant->infect != NULL) {
         g->policy.variant->infect(g, statement);
         return;

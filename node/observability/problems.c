@@ -160,6 +160,8 @@ const char *problems_why_incomplete(const struct api *api)
 
     if (why == READY && api->view.status.cut_off)
         why = UNREADY_CUT_OFF;
+    if ((why == READY || why == UNREADY_BEHIND) && view_outdated_member(&api->view) != NULL)
+        return "this node lacks the peers of a node whose release is too old";
     if (why != READY)
         return unready_text(why);
     return api->view.status.awaits_members ? "this node has not reached the other nodes yet" : NULL;

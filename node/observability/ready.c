@@ -65,9 +65,15 @@ void api_ready(struct api *api, const struct api_call *call)
     api_json_begin(api, &json);
     writer_put_bool(&json, "ready", why == READY);
     if (why != READY) {
+        const struct gossip_outdated *outdated = view_outdated_member(&api->view);
+        bool is_cause = outdated != NULL && (why == UNREADY_BEHIND || why == UNREADY_INCOMPATIBLE);
+        char text[OUTDATED_TEXT_BYTES];
+
         answer = (struct api_answer){.status = 503, .retry_after_s = 1};
         writer_put_string(&json, "reason", unready_name(why));
-        writer_put_string(&json, "error", unready_text(why));
+        writer_put_string(&json, "error",
+                          is_cause ? mixture_describe_outdated(outdated, true, text)
+                                   : unready_text(why));
     }
     api_json_end(&json);
     api_answer_scratch(api, call->exchange, answer);

@@ -10,7 +10,7 @@
 #include "tools/client/json_text.h"
 
 #define LOOK_AGAIN_MS 100
-#define REASON_BYTES  300
+#define REASON_BYTES  512
 /* `?once` tells the node that this request is not from a load balancer. Otherwise, the node would
  * delay its next shutdown, to give the load balancer time to notice. */
 #define QUESTION "/ready?once"
@@ -66,7 +66,10 @@ enum exit_status ready_wait(const struct request *request)
 static bool has_nodes(const json_t *status, long count, char why[REASON_BYTES])
 {
     long alive = (long)json_integer_value(json_object_get(status, "members_alive"));
-    if (alive < count)
+    const char *outdated = json_text_of(json_object_get(status, "outdated"), "text");
+    if (outdated != NULL)
+        snprintf(why, REASON_BYTES, "%s", outdated);
+    else if (alive < count)
         snprintf(why, REASON_BYTES, "only %ld of the %ld required nodes %s alive", alive, count,
                  alive == 1 ? "is" : "are");
     else

@@ -114,6 +114,9 @@ static json_t *converged_of(const json_t *node)
     const char *trouble = json_text_of(json_object_get(status, "trouble"), "name");
     if (trouble != NULL && strcmp(trouble, "alone") == 0)
         return json_string("no, no seed responds");
+    const char *outdated = json_text_of(json_object_get(status, "outdated"), "name");
+    if (outdated != NULL)
+        return json_sprintf("no, %s is too old", outdated);
     return json_string(json_is_true(json_object_get(status, "converged")) ? "yes"
                        : json_is_true(json_object_get(status, "cut_off")) ? "no, cut off"
                                                                           : "not yet");

@@ -236,6 +236,17 @@ static json_t *survey_rounds(const struct client *client, json_t *nodes)
     return rounds;
 }
 
+/* Returns the status of the first node that reports an outdated one, or NULL. */
+static const json_t *status_with_outdated(const json_t *nodes)
+{
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const json_t *status = json_object_get(json_array_get(nodes, i), "status");
+        if (json_is_object(json_object_get(status, "outdated")))
+            return status;
+    }
+    return NULL;
+}
+
 static enum exit_status ask_all(const struct request *request)
 {
     enum exit_status status = EXIT_NO_NODE;
@@ -256,7 +267,7 @@ static enum exit_status ask_all(const struct request *request)
         output_json(text);
     } else {
         agreement_show(agreement, json_array_size(nodes));
-        warn_outdated(answer);
+        warn_outdated(status_with_outdated(nodes));
         warnings_show(nodes);
     }
     status = json_is_true(json_object_get(agreement, "agree")) ? EXIT_DONE : EXIT_DIFFERENT;

@@ -73,6 +73,9 @@ static enum unready desk_why_not(const struct dns_responder *desk)
 
     if (desk->view.status.leaving)
         return UNREADY_LEAVING;
+    /* The node may be ready, but it cannot tell that a name does not exist. */
+    if (why == READY && view_outdated_member(&desk->view) != NULL)
+        why = UNREADY_INCOMPATIBLE;
     return why != UNREADY_LEAVING && !view_is_complete(&desk->view) ? UNREADY_STARTING : why;
 }
 

@@ -210,6 +210,13 @@ bool api_is_ready(struct api *api, struct http_exchange *exchange)
 
 bool api_is_complete(struct api *api, struct http_exchange *exchange)
 {
+    const struct gossip_outdated *outdated = view_outdated_member(&api->view);
+    char text[OUTDATED_TEXT_BYTES];
+
+    if (outdated != NULL) {
+        api_error(api, exchange, 503, mixture_describe_outdated(outdated, true, text));
+        return false;
+    }
     if (!api->view.status.partial)
         return api_is_ready(api, exchange);
     api_error(api, exchange, 503, "the cluster is still restoring its peers; try again");

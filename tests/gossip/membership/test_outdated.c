@@ -7,6 +7,7 @@
 #include <criterion/criterion.h>
 
 #include "gossip/membership/roster.h"
+#include "gossip/membership/sighting.h"
 #include "tests/gossip/cast.h"
 
 TestSuite(outdated, .fini = cast_end);
@@ -142,20 +143,62 @@ Test(outdated, dead_node_keeps_an_entry_for_its_logs_which_its_packets_do_not_re
     cr_assert(is_reported(cast));
 }
 
-Test(outdated, joining_member_gets_the_statement_with_the_member_list)
+/* The member reports a sign of life of the old node. */
+static void sights_old(struct cast *cast, uint64_t age_ms)
+{
+    uint8_t bytes[STATEMENT_MAX_BYTES];
+    struct wire_writer tail = {bytes, 0, sizeof bytes, false};
+    const struct actor *member = &cast->actors[MEMBER];
+    struct blob *alive = old_alive(cast);
+    wire_put_uint(&tail, age_ms);
+    wire_put_bin(&tail, blob_span(alive));
+    blob_release(alive);
+    struct later_news news = {member->tag, member->epoch, span_of(bytes, tail.len), 2};
+    cast_tell(cast, MEMBER, statement_of_later_news(96, &news, &member->pair, &cast->scope));
+}
+
+Test(outdated, sighting_keeps_its_age_and_causes_no_broadcast)
+{
+    struct cast *cast = converged_core();
+    sights_old(cast, 5000);
+    sights_old(cast, 9000);
+    cast_run(cast, OUTDATED_SILENCE_MS - 5001);
+    cr_assert(is_reported(cast));
+    cast_run(cast, 1);
+    cr_assert_not(is_reported(cast));
+    cr_assert_eq(cast_heard_count(cast, MEMBER, WIRE_SPREAD_NEWS), 0U);
+}
+
+Test(outdated, burst_of_packets_causes_one_broadcast)
+{
+    struct cast *cast = converged_core();
+    for (int i = 0; i < 10; i++)
+        cast_tell(cast, OLD, old_alive(cast));
+    cr_assert_eq(cast_heard_count(cast, MEMBER, WIRE_SPREAD_NEWS), 1U);
+}
+
+Test(outdated, joining_member_gets_a_sighting_and_never_the_bare_statement)
 {
     struct cast *cast = converged_core();
     struct blob *alive = old_alive(cast);
     struct wire_message message = {.type = WIRE_MEMBERS_PULL};
+    struct sighting sighting;
     struct span statement;
-    bool has_got = false;
+    size_t count = 0;
     cast_tell(cast, OLD, blob_retain(alive));
+    cast_run(cast, 3000);
     cast_say(cast, MEMBER, &message);
     for (size_t i = 0; cast_heard(cast, MEMBER, WIRE_NEWS, i, &message); i++)
-        while (wire_list_bin(&message.news.statements, &statement))
-            has_got |= span_equal(statement, blob_span(alive));
+        while (wire_list_bin(&message.news.statements, &statement)) {
+            cr_assert_not(span_equal(statement, blob_span(alive)));
+            if (!sighting_read(statement, &sighting))
+                continue;
+            cr_assert(span_equal(sighting.alive, blob_span(alive)));
+            cr_assert_eq(sighting.age_ms, 3000U);
+            count++;
+        }
     blob_release(alive);
-    cr_assert(has_got);
+    cr_assert_eq(count, 1U);
 }
 
 Test(outdated, saved_member_is_contacted_but_not_reported)

@@ -3,11 +3,12 @@
 
 from __future__ import annotations
 
+import socket
 from typing import Callable, Sequence
 
 import pytest
 
-from harness import BUILD, Cluster, Node, aurora, ended, secret_file, wait_until
+from harness import BUILD, Cluster, Node, aurora, ended, free_port, secret_file, wait_until
 from releases import PREVIOUS, TODAY, TOO_OLD, Release, program
 
 pytestmark = pytest.mark.extended("builds older releases", minutes=2)
@@ -81,6 +82,72 @@ def test_joining_node_that_is_too_old_is_reported_until_it_stops(cluster: Cluste
     old.kill()
     assert_recovers(new, "at-new")
     assert_recovers(later, "at-new")
+
+
+def test_every_member_reports_a_node_that_has_contacted_only_one(cluster: Cluster) -> None:
+    seed = add(cluster, "seed", TODAY, [])
+    others = [add(cluster, name, TODAY, [seed]) for name in ("n1", "n2")]
+    previous = add(cluster, "previous", PREVIOUS, [seed])
+    cluster.wait_all_alive()
+    old = add(cluster, "old", TOO_OLD, [seed])
+    for node in (seed, *others):
+        assert_reports(node, old)
+
+    old.kill()
+    late = add(cluster, "late", PREVIOUS, [seed])
+    for node in (seed, *others):
+        assert_recovers(node)
+    assert "old" not in previous.members() and "old" not in late.members()
+
+
+def test_answers_do_not_deny_the_peers_of_a_node_that_is_too_old(cluster: Cluster) -> None:
+    port = free_port()
+    new = add(cluster, "new", TODAY, [], "--dns", f"127.0.0.1:{port}")
+    add(cluster, "other", TODAY, [new])
+    cluster.wait_all_alive()
+    register(new)
+
+    def dns_result(peer: str) -> str:
+        name = b"".join(bytes([len(part)]) + part.encode() for part in (peer, "peer", "aurora", ""))
+        with socket.socket(type=socket.SOCK_DGRAM) as client:
+            client.settimeout(10)
+            client.sendto(b"\0\1\0\0\0\1" + bytes(6) + name + b"\0\1\0\1", ("127.0.0.1", port))
+            return {0: "NOERROR", 2: "SERVFAIL", 3: "NXDOMAIN"}[client.recv(512)[3] & 15]
+
+    wait_until(lambda: dns_result("at-old") == "NXDOMAIN", 20, "it denies unknown names")
+    old = add(cluster, "old", TOO_OLD, [new])
+    assert_reports(new, old)
+    wait_until(lambda: dns_result("at-old") == "SERVFAIL", 10, "it denies nothing")
+    assert dns_result("at-new") == "NOERROR"
+    assert new.get("/v1/peers/at-new").ok
+    assert new.get("/v1/peers/at-old").status_code == 503
+
+    old.kill()
+    assert_recovers(new, "at-new")
+    wait_until(lambda: dns_result("at-old") == "NXDOMAIN", 10, "it denies unknown names again")
+    assert new.get("/v1/peers/at-old").status_code == 404
+
+
+@pytest.mark.parametrize("words, status", [("problems", 8), ("status", None), ("members", None)])
+def test_commands_fail_and_name_the_node_that_is_too_old(
+    cluster: Cluster, words: str, status: int | None
+) -> None:
+    ready = add(cluster, "ready", TODAY, [])
+    add(cluster, "other", TODAY, [ready])
+    cluster.wait_all_alive()
+    wait_until(lambda: ready.get("/ready").ok, 20, "it is ready")
+    old = add(cluster, "old", TOO_OLD, [ready])
+    assert_reports(ready, old)
+    late = add(cluster, "late", TODAY, [ready])
+    assert_reports(late, old)
+
+    options = {"status": ["--wait", "--min-nodes", "2", "--timeout", "1"], "members": ["--all"]}
+    for node in (late, ready):
+        done = ended(BUILD / "aurora", words, *options.get(words, []), "--node", node.url(""))
+        text = done.stdout + done.stderr
+        assert done.returncode != 0 and status in (None, done.returncode), text
+        assert "old runs" in text and "upgrade it to Aurora 1.11.0" in text, text
+        assert not any(hint in text for hint in ("catching up", "up to date yet", "not yet")), text
 
 
 def test_cluster_upgrades_through_the_previous_release(cluster: Cluster) -> None:
