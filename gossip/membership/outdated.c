@@ -9,7 +9,6 @@
 #include "gossip/membership/own.h"
 #include "gossip/membership/path.h"
 #include "gossip/membership/sighting.h"
-#include "gossip/spread/spread.h"
 
 /* A sign of life is ignored for this long after the last one, or after a sighting. So the whole
  * cluster broadcasts about one sighting per outdated node in this time. */
@@ -95,7 +94,7 @@ enum news_verdict outdated_on_alive(struct gossip *g, struct span statement,
     node->heard_ms = g->now.mono_ms;
     struct blob *sighting = g->is_leaving ? NULL : sighting_of(g, node);
     if (sighting != NULL)
-        spread_news(g, sighting);
+        notice_news(g, sighting);
     blob_release(sighting);
     return verdict;
 }

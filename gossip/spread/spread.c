@@ -6,7 +6,6 @@
  * A node that has already received the payload some other way still has to forward it within its
  * arc, because nobody else will. Arcs get smaller with every hop, so packets can't circulate
  * forever. */
-#include "gossip/membership/sighting.h"
 #include "gossip/spread/spread.h"
 
 #include <assert.h>
@@ -18,6 +17,7 @@
 #include "gossip/membership/members.h"
 #include "gossip/membership/mtu.h"
 #include "gossip/membership/outbox.h"
+#include "gossip/membership/sighting.h"
 #include "gossip/records/announce.h"
 #include "gossip/records/head.h"
 #include "gossip/records/logs.h"
