@@ -17,6 +17,7 @@
 #include "gossip/membership/members.h"
 #include "gossip/membership/mtu.h"
 #include "gossip/membership/outbox.h"
+#include "gossip/membership/sighting.h"
 #include "gossip/records/announce.h"
 #include "gossip/records/head.h"
 #include "gossip/records/logs.h"
@@ -525,7 +526,9 @@ static void spread_payload(struct gossip *g, struct payload *payload)
 void spread_news(struct gossip *g, struct blob *statement)
 {
     uint8_t bytes[WIRE_NEWS_BYTES];
-    bool is_of_member = statement_kind_of(blob_span(statement)) != STATEMENT_HEAD;
+    struct sighting sighting; /* not repeated with later probes, where its age would be wrong */
+    bool is_of_member = statement_kind_of(blob_span(statement)) != STATEMENT_HEAD &&
+                        !sighting_read(blob_span(statement), &sighting);
     if (is_of_member && g->policy.variant->infect != NULL) {
         g->policy.variant->infect(g, statement);
         return;
