@@ -350,7 +350,8 @@ static void answer_rpc(struct api *api, const struct api_call *call,
     agent->call_count++; /* keeps an agent without a name alive until the end of this function */
     if (has_name) {
         agent_list(api, call, agent);
-        mailbox_note_had(api, call->id, parameter_of(call->request->query, "had"));
+        mailbox_note_had(api, call->id, caller_permit(api, &call->caller, WRITE_AS_OWNER),
+                         parameter_of(call->request->query, "had"));
     }
     answer_method(api, call, message, agent);
     agent->call_count--;

@@ -78,14 +78,20 @@ static struct span say_withdrawn(struct connect *connect)
     return buffer_span(&api->scratch);
 }
 
+static struct permit permit_of(const struct connect *connect)
+{
+    const struct caller caller = client_conn_caller(&connect->conn);
+
+    return caller_permit(connect->conn.api, &caller, WRITE_AS_OWNER);
+}
+
 /* Messages that keep ending their consumer come last. A delay alone would not do, because a
  * supervisor may wait even longer before the next start. */
 static struct message *mail_choose(const struct connect *connect)
 {
     const struct api *api = connect->conn.api;
-    const struct caller caller = client_conn_caller(&connect->conn);
     struct span peer_id = connect->heartbeat.peer_id;
-    struct permit permit = caller_permit(api, &caller, WRITE_AS_OWNER);
+    struct permit permit = permit_of(connect);
     struct message *best = mailbox_next(api, peer_id, permit, NULL), *other = best;
 
     while (best != NULL && best->interruptions >= MESSAGE_INTERRUPTIONS_MAX &&
@@ -217,7 +223,7 @@ static void ask_confirm(struct connect *connect, struct http_exchange *exchange,
         return;
     }
     if (connect->heartbeat.peer_id.len > 0)
-        mailbox_note_had(connect->conn.api, connect->heartbeat.peer_id, id);
+        mailbox_note_had(connect->conn.api, connect->heartbeat.peer_id, permit_of(connect), id);
     api_answer(connect->conn.api, exchange, &(struct api_answer){.status = 204});
 }
 
@@ -247,7 +253,7 @@ static void ask_reject(struct connect *connect, struct http_exchange *exchange,
     } else if (connect->heartbeat.peer_id.len == 0) {
         api_error(api, exchange, 409, NO_RECIPIENT);
     } else {
-        mailbox_reject(api, connect->heartbeat.peer_id, id, delay_ms);
+        mailbox_reject(api, connect->heartbeat.peer_id, permit_of(connect), id, delay_ms);
         api_answer(api, exchange, &(struct api_answer){.status = 204});
     }
 }

@@ -9,6 +9,7 @@ import requests
 
 from harness import wait_until
 from releases import PREVIOUS, TODAY, program
+from running import Running
 from test_access import shown, start, token_of  # noqa: F401  (start is a fixture)
 from test_mailbox_guards import connect_with
 from visitor_site import WIDEST, Site
@@ -157,11 +158,36 @@ def test_agent_neither_reads_nor_takes_over_the_mailbox(cluster, start):  # noqa
     assert billing.register(node).read(node) == ["before", "after"]
 
 
-def test_acknowledging_a_message_does_not_reveal_it(cluster, start):  # noqa: F811
+def test_listening_under_the_id_leaves_later_messages_to_the_service(cluster, start):  # noqa: F811
+    (node,) = start("write")
+    billing = stopped_billing(cluster, node)
+    with Running([node], "--access-token", token_of(node, "admin"), "listen", "billing-1"):
+        wait_until(lambda: "billing-1" in node.peers(), 10, "it listens")
+    wait_until(lambda: "billing-1" not in node.peers(), 30, "it has stopped")
+    send(node, "invoice")
+    assert billing.register(node).read(node) == ["invoice"]
+
+
+def test_other_token_can_neither_acknowledge_nor_reject_a_message(cluster, start):  # noqa: F811
+    (node,) = start("write")
+    billing = stopped_billing(cluster, node)
+    message_id, web = send(node, "invoice"), Service(node, "web").register(node)
+    assert web.read(node, f"had={message_id}") == []
+    for action in "reject", "ack":
+        body = {"messages": [message_id], "delay": 3600}
+        assert node.post(f"{MAILBOX}/{action}", body, headers=web.headers).status_code == 204
+    web.stop(node, cluster)
+    assert billing.register(node).read(node) == ["invoice"]
+
+
+def test_recent_messages_stay_hidden_from_other_tokens(cluster, start):  # noqa: F811
     (node,) = start("write")
     stopped_billing(cluster, node)
-    message_id = send(node, "invoice")
-    assert Service(node, "web").register(node).read(node, f"had={message_id}&recent=true") == []
+    send(node, "invoice")
+    admin, agent = Service(node, "*"), Service(node, "agent")
+    assert admin.read(node) == ["invoice"]
+    assert agent.read(node, "recent=true") == []
+    assert "invoice" in node.get(MAILBOX + "?recent=true", headers=admin.headers).text
 
 
 @pytest.mark.parametrize("permission", ["register", "register:*/billing-1", "admin"])

@@ -396,7 +396,7 @@ void api_v1_read_messages(struct api *api, const struct api_call *call)
     if (call->exchange->is_head_only)
         terms.is_peek = true;
     else
-        mailbox_note_had(api, call->id, had);
+        mailbox_note_had(api, call->id, caller_permit(api, &call->caller, WRITE_AS_OWNER), had);
     if (terms.is_recent) {
         answer_recent(api, call, terms.limit);
         return;
@@ -438,6 +438,7 @@ static bool read_ids(struct span body, struct buffer *ids)
 
 static void settle_messages(struct api *api, const struct api_call *call, bool is_rejection)
 {
+    struct permit permit = caller_permit(api, &call->caller, WRITE_AS_OWNER);
     struct span body = call->request->body;
     struct buffer ids;
     uint32_t delay_ms;
@@ -449,11 +450,11 @@ static void settle_messages(struct api *api, const struct api_call *call, bool i
         api_error(api, call->exchange, 400,
                   "messages: must be an array of message ids, as in {\"messages\":[\"ID\"]}");
     } else if (!is_rejection) {
-        mailbox_note_had(api, call->id, buffer_span(&ids));
+        mailbox_note_had(api, call->id, permit, buffer_span(&ids));
         api_answer(api, call->exchange, &(struct api_answer){.status = 204});
     } else if (mailbox_read_delay(api, call->exchange, json_scan_member(body, "delay"),
                                   &delay_ms)) {
-        mailbox_reject(api, call->id, buffer_span(&ids), delay_ms);
+        mailbox_reject(api, call->id, permit, buffer_span(&ids), delay_ms);
         api_answer(api, call->exchange, &(struct api_answer){.status = 204});
     }
     buffer_free(&ids);

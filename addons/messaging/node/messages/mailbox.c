@@ -197,7 +197,7 @@ static void on_receipt(struct http_receipt *receipt, bool is_received)
             messages_due(api, 0);
     }
     if (is_received)
-        mailbox_note_had(api, response->peer_id, response->ids);
+        mailbox_note_had(api, response->peer_id, ANY_READER, response->ids);
     if (receiver != NULL && receiver->mailbox != NULL)
         fetch_release(api, receiver);
     mem_free(response);
@@ -234,7 +234,7 @@ void mailbox_put_back(struct api *api, struct span id)
     messages_due(api, 0);
 }
 
-void mailbox_note_had(struct api *api, struct span peer_id, struct span ids)
+void mailbox_note_had(struct api *api, struct span peer_id, struct permit permit, struct span ids)
 {
     while (ids.len > 0) {
         struct span id = take_until(&ids, ',');
@@ -244,7 +244,8 @@ void mailbox_note_had(struct api *api, struct span peer_id, struct span ids)
             early_acks_add(&messages_of(api)->early_acks, &api->view, peer_id, id);
             report_add_unknown(api, peer_id, id, (struct message_retry){0});
         }
-        if (message == NULL || !span_equal(letter_to(message->letter), peer_id))
+        if (message == NULL || !span_equal(letter_to(message->letter), peer_id) ||
+            !recipient_is_covered(permit, peer_id, message->archetypes))
             continue;
         if (message->to != NULL)
             recent_add(api, message);

@@ -157,15 +157,16 @@ void mailbox_put_back(struct api *, struct span id);
 
 /* Acknowledges messages to the peer: marks them as read, and notifies the nodes where they were
  * written. A message that is not here yet is acknowledged when it arrives. `ids` is a
- * comma-separated list, or empty. */
-void mailbox_note_had(struct api *, struct span peer_id, struct span ids);
+ * comma-separated list, or empty. Skips the messages that the permit does not cover. */
+void mailbox_note_had(struct api *, struct span peer_id, struct permit, struct span ids);
 
 /* Converts the JSON member `delay`, which may be missing, for mailbox_reject. Returns false after
  * responding with 400. */
 bool mailbox_read_delay(struct api *, struct http_exchange *, struct span value,
                         uint32_t *delay_ms);
 /* Counts a failed attempt for each of these messages, and hides them until the delay has passed. */
-void mailbox_reject(struct api *, struct span peer_id, struct span ids, uint32_t delay_ms);
+void mailbox_reject(struct api *, struct span peer_id, struct permit, struct span ids,
+                    uint32_t delay_ms);
 
 /* Keeps the peer's messages in a mailbox, and wakes the connection when there are new ones. */
 void mailbox_attach(struct api *, struct span peer_id, struct http_stream *connection);

@@ -40,9 +40,10 @@ bool recipient_follow(struct receiver *receiver, const struct record *record)
     char room[RECIPIENT_ARCHETYPES_MAX_BYTES];
     struct buffer list;
 
-    /* Reading a stopped peer's mailbox lists it as an agent. If that counted, the peer could not
-     * read its later messages, and a token for agents could. */
-    if (receiver->archetypes != NULL && mailbox_record_is_listing(record))
+    /* Reading a stopped peer's mailbox lists it as an agent, and `aurora listen` without any
+     * archetype. If that counted, the peer could not read its later messages. */
+    if (receiver->archetypes != NULL &&
+        (record->peer.archetype_count == 0 || mailbox_record_is_listing(record)))
         return false;
     buffer_init_in(&list, room, sizeof room);
     if (record->peer.is_visitor) {

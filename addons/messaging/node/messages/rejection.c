@@ -4,6 +4,7 @@
  * The count travels with every copy and report, and the highest one wins, so it keeps growing while
  * the recipient moves between nodes. */
 #include "addons/messaging/node/messages/delivery.h"
+#include "addons/messaging/node/messages/recipient.h"
 #include "base/input.h"
 #include "node/http/http_query.h"
 #include "node/system/log.h"
@@ -154,7 +155,8 @@ bool mailbox_read_delay(struct api *api, struct http_exchange *exchange, struct 
     return true;
 }
 
-void mailbox_reject(struct api *api, struct span peer_id, struct span ids, uint32_t delay_ms)
+void mailbox_reject(struct api *api, struct span peer_id, struct permit permit, struct span ids,
+                    uint32_t delay_ms)
 {
     const struct message_retry retry = {ATTEMPTS_UNKNOWN, delay_ms};
 
@@ -167,7 +169,8 @@ void mailbox_reject(struct api *api, struct span peer_id, struct span ids, uint3
         if (message == NULL) {
             rejection_remember(api, peer_id, id, delay_ms);
             report_add_unknown(api, peer_id, id, retry);
-        } else if (span_equal(letter_to(message->letter), peer_id)) {
+        } else if (span_equal(letter_to(message->letter), peer_id) &&
+                   recipient_is_covered(permit, peer_id, message->archetypes)) {
             rejection_merge(api, message, retry, 0);
         }
     }

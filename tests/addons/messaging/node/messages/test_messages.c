@@ -546,10 +546,10 @@ Test(messages, invented_acknowledgements_do_not_displace_receipts)
 
     (void)mailbox_opens();
     cr_assert(offer_message("m1"));
-    mailbox_note_had(&stage->api, span_of_text("kai"), span_of_text("m1"));
+    mailbox_note_had(&stage->api, span_of_text("kai"), ANY_READER, span_of_text("m1"));
     for (int i = 0; i <= RECEIPTS_MAX + EARLY_ACKS_MAX; i++) {
         snprintf(id, sizeof id, "%d", i);
-        mailbox_note_had(&stage->api, span_of_text("mia"), span_of_text(id));
+        mailbox_note_had(&stage->api, span_of_text("mia"), ANY_READER, span_of_text(id));
     }
     cr_assert(answers("GET", "/v1/messages/m1", NULL, 200, "\"state\":\"read\""));
 }
@@ -557,8 +557,8 @@ Test(messages, invented_acknowledgements_do_not_displace_receipts)
 Test(messages, only_the_recipient_can_acknowledge_a_message)
 {
     (void)mailbox_opens();
-    mailbox_note_had(&stage->api, span_of_text("mia"), span_of_text("m1"));
+    mailbox_note_had(&stage->api, span_of_text("mia"), ANY_READER, span_of_text("m1"));
     cr_assert(offer_message("m1"));
-    mailbox_note_had(&stage->api, span_of_text("mia"), span_of_text("m1"));
+    mailbox_note_had(&stage->api, span_of_text("mia"), ANY_READER, span_of_text("m1"));
     cr_assert(answers("GET", "/v1/messages/m1", NULL, 200, "\"state\":\"delivered\""));
 }
