@@ -34,6 +34,7 @@ static json_t *about_of(const json_t *peer)
     const char *done = json_text_in(json_object_get(peer, "reputation_hint"), "note");
     const char *const texts[][2] = {
         {strcmp(status, "live") != 0 ? status : "", ""},
+        {json_is_true(json_object_get(peer, "visitor")) ? "visitor" : "", ""},
         {reason, ""},
         {doing, "now: "},
         {about, ""},

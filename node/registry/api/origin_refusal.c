@@ -61,7 +61,8 @@ static void explain_page(const struct api *api, const struct http_request *reque
     else if (!has_list(api))
         snprintf(out, REFUSAL_BYTES,
                  "Origin: this node does not answer pages of other sites; if the page is yours, "
-                 "set `cors-origin = %s` (--cors-origin)",
+                 "set `cors-origin = %s` (--cors-origin). That excludes all unlisted pages, even "
+                 "those from localhost or with a token",
                  origin);
     else
         snprintf(out, REFUSAL_BYTES,

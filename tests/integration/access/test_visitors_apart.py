@@ -82,6 +82,8 @@ def test_a_visitors_peer_gets_no_traffic_at_any_node(cluster: Cluster, path: str
             assert "lure" not in node.get(names).text
         assert ids(node.get("/discover?archetype=lure")) == ["db-2"]
         assert node.get("/v1/peers/db-2").json()["visitor"] is True
+    table = known.at_terminal(home, "--access-token", site.admin, "peers")
+    assert [line.split()[0] for line in table.splitlines() if "visitor" in line] == ["db-2"]
 
     home.replace(home.program)
     wait_listed(home, "db-1", "db-2")
