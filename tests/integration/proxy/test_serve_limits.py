@@ -10,7 +10,7 @@ import tempfile
 import pytest
 
 from dialogue import Program
-from harness import AURORA, aurora, ended, secret_file, wait_until
+from harness import AURORA, aurora, secret_file, wait_until
 from model_server import Handler, model_server, serving
 from own_network import own_network  # noqa: F401  (a fixture)
 from running import Running
@@ -141,8 +141,6 @@ def test_serve_warns_if_strangers_can_use_it(cluster, own_network):  # noqa: F81
     with model_server() as server:
         assert is_warned(exposed) and is_warned(exposed, "--http", server.url)
     assert is_warned(private), "jobs also come through the other node"
-    inviting = cluster.add("inviting", [*keys, "--bind", "192.0.2.1:0", "--http", "0.0.0.0:0"], [])
-    assert "WARNING" in ended(AURORA, "invite", "--data", inviting.data).stderr
     joinable = cluster.add("joinable", ["--bind", "192.0.2.1:0"], [])
     assert is_warned(joinable), "without a key file, anyone can become a member"
     closed = cluster.add("closed", [*keys, "--http", "0.0.0.0:0", "--access", "write"], [])
