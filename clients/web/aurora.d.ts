@@ -76,6 +76,8 @@ export type AuroraErrorCode =
   | 'lost'
   /** The other side of the channel has no request handler. */
   | 'no-handler'
+  /** The handler's drain() has timed out while the request was running. */
+  | 'drain-timeout'
   /** For jobs and requests: the peer reported the error in `message`. */
   | 'failed'
   /** The caller aborted the signal, or the client was closed. */
@@ -960,6 +962,12 @@ export class DiscoveryClient extends Emitter<ClientEvents> {
    * Others can call once startHeartbeat() has registered the peer.
    */
   handleRequests(handler: RequestHandler, options?: HandlerOptions): void;
+  /**
+   * Refuses new and waiting requests with `busy`, and resolves once the replies to the running ones
+   * have arrived. After `timeout` milliseconds, 30,000 by default, those fail with `drain-timeout`.
+   * Call close() afterwards.
+   */
+  drain(options?: { timeout?: number }): Promise<void>;
   /**
    * Joins the room with this secret name, and keeps one channel to each other member. Anybody who
    * knows or guesses the name can join, so use `crypto.randomUUID()`. Registers no peer.

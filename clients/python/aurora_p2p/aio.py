@@ -10,6 +10,7 @@ import asyncio
 import contextlib
 import functools
 import inspect
+import math
 import socket
 import weakref
 from dataclasses import dataclass
@@ -28,6 +29,7 @@ from .call.call_reports import send_report
 from .call.requirements import check_requirements
 from .call.transport import Transport
 from .channel.channel import Channel, channel_options
+from .channel.drain import TIMEOUT_S as DRAIN_TIMEOUT_S, drain_handler
 from .channel.request_handler import QUEUE, Request, RequestHandler
 from .channel.transfer_receiver import MAX_BYTES
 from .channel.unread import UnreadLimit
@@ -37,7 +39,7 @@ from .messaging.events import Guard, Handling, Hearer, Told
 from .messaging.loops import AsyncMessageLoop, new_claim
 from .messaging.message_queue import Reader
 from .messaging.receiving import AsyncReceivedMessage
-from .registry.arguments import IdentityLike, metadata_of
+from .registry.arguments import IdentityLike, metadata_of, seconds
 from .registry.confirmation import Confirmation
 from .registry.life import State
 from .registry.peer import PeerInfo
@@ -52,6 +54,7 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 CONNECT_TIMEOUT_S = 30.0
+DRAIN_REPORT_S = 1.0  # how long drain() waits for a node to take its health report
 # How long a callback can delay the next one about the same subject, which it may be waiting for.
 BUSY_S = 10.0
 CONSTRUCTOR = inspect.signature(AuroraP2PClient)
@@ -90,6 +93,7 @@ class AsyncAuroraP2PClient(Hearer):
         self._unread_limit = UnreadLimit(self.sync._max_unread_bytes)
         self._loop_watch = LoopWatch()
         self._handler = RequestHandler()
+        self._handler.is_unhealthy = self.sync._registration.reports_unhealthy
         self._has_warned_of_token = False
         self._is_ending = False
 
@@ -390,6 +394,22 @@ class AsyncAuroraP2PClient(Hearer):
         return AsyncWatch(self.sync._new_watch(*arguments, **more), self._run)
 
     # --- Closing the client ---
+
+    async def drain(self, timeout: float = DRAIN_TIMEOUT_S) -> None:
+        """Refuses new and waiting requests with the code "busy", and returns once the replies to
+        the running ones have arrived. After `timeout` seconds, those fail with "drain-timeout".
+        Call close() afterwards."""
+        if timeout != math.inf:
+            seconds("timeout", timeout)
+        reporting = asyncio.ensure_future(self._report_draining(min(timeout, DRAIN_REPORT_S)))
+        await drain_handler(self._handler, timeout)
+        await reporting
+
+    async def _report_draining(self, timeout: float) -> None:
+        # A program that never reports its health would stay unhealthy after a restart.
+        if self.sync._registration.reports.get("health", {}).get("health") == "healthy":
+            with contextlib.suppress(AuroraError, asyncio.TimeoutError):
+                await asyncio.wait_for(self.set_health("unhealthy", "draining"), timeout)
 
     async def stop(self) -> None:
         """See AuroraP2PClient.stop()."""

@@ -4,8 +4,9 @@ import { noWebRtcError } from './base/error.js';
 import { Emitter } from './base/events.js';
 import { refuseOptions } from './base/options.js';
 import { whenPageIsCached } from './base/page_lifecycle.js';
-import { whenOnline } from './base/timers.js';
+import { whenOnline, within } from './base/timers.js';
 import { ClientCalls, checkCallOptions } from './call/client_calls.js';
+import { drainTimeoutOf } from './channel/drain.js';
 import { createNodes } from './client_nodes.js';
 import { JobRequester } from './jobs/requester.js';
 import { JobWorker } from './jobs/worker.js';
@@ -27,6 +28,9 @@ import { Rooms, parseRoomOptions } from './room/manager.js';
  * @typedef {(event: any, name: any) => unknown} Listener
  * @typedef {Parameters<PublishedClient['ask']>[0]} Wanted
  */
+
+/* How long drain() waits for a node to take its health report. */
+const DRAIN_REPORT_MS = 1000;
 
 /** @param {unknown} given the options, or only their `endpoints` @returns {ClientOptions} */
 function optionsOf(given) {
@@ -394,6 +398,15 @@ export class DiscoveryClient extends Emitter {
   }
 
   /* --- Shutdown ------------------------------------------------------------------------------- */
+
+  /** @param {{timeout?: number}} [options] */
+  async drain(options = {}) {
+    const timeoutMs = drainTimeoutOf(options), drained = this.#calls.drain(timeoutMs);
+    /* A program that never reports its health would stay unhealthy after a restart. */
+    if (this.#description.reports.health.health === 'healthy')
+      await within(Math.min(timeoutMs, DRAIN_REPORT_MS), this.setHealth('unhealthy', 'draining'));
+    await drained;
+  }
 
   async deregister() {
     if (this.#worker.isActive) await this.#worker.finish();

@@ -25,7 +25,7 @@ ODD = [
     *("[" * depth + "]" * depth for depth in (*range(900, 1000, 9), 20_000)),
 ]  # fmt: skip
 FRAMES = ["request", "reply", "error", "cancel", "message", "done", "too-large", "goodbye",
-          "piece", "discard", "progress", "dropped"]  # fmt: skip
+          "piece", "discard", "progress", "dropped", "load", "load-reply"]  # fmt: skip
 CONTROLS = ["offer", "offer", "accept", "accept", "done", "cancel", "too-large", "close"]
 DATA = [b"", b"1", b"{", b"\xff", b"NaN", b'"\\ud800"', b"[" * 30_000, bytes(10), bytes(70_000)]
 
@@ -37,6 +37,11 @@ def fields(rng, kinds, **more):
         "code": rng.choice(['"failed"', '"busy"', '"too-large"']),
         "size": rng.choice([0, 1, 10, 256 << 20, 2**53 - 1]), **more,
     }  # fmt: skip
+    if "load-reply" in valid["type"]:
+        valid = {"type": valid["type"], "id": valid["id"], "refusal": "null", "duration": 1.5,
+                 "concurrency": 1, "held": 0}  # fmt: skip
+    elif rng.random() < 0.05:
+        valid["id"] = 2**53 - 1  # that of `drain`
     for name in rng.sample(sorted(valid), rng.choice([0, 1, 1, 2])):
         if rng.random() < 0.2:
             del valid[name]
@@ -76,6 +81,7 @@ async def run_hostile_call(rng, handler):
         lambda data: call.requests.sender.send(channel, encode_payload(data), 600, 100, None),
         lambda data: room.send(data, "member", True, None, None),
         lambda _: receiver.receive(100, None),
+        lambda _: call.requests.load.ask(channel),
         lambda data: sender.send(memoryview(data), None, None),
     ]  # fmt: skip
     tasks = [asyncio.ensure_future(rng.choice(operations)(bytes(rng.choice([1, 40_000]))))
@@ -90,6 +96,7 @@ async def run_hostile_call(rng, handler):
     parent.close()
     outgoing.close()
     call.requests.sender.fail()
+    call.requests.load.fail()
     return call, tasks
 
 

@@ -49,7 +49,7 @@ async def test_introductions_go_only_to_inboxes_and_the_first_one_counts(node):
         while "rtc" not in (answer := await inbox.get()):
             pass
         assert answer["metadata"] == {"n": 1}
-        assert answer["rtc"]["features"] == ["messages", "requests"]
+        assert answer["rtc"]["features"] == ["messages", "requests", "load"]
         await room.leave()
         while await inbox.get() != {"goodbye": True}:
             pass

@@ -5,6 +5,7 @@
  * library fails the test by itself. SEED and HISTORIES select further runs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { askLoad } from '../../../clients/web/src/channel/load.js';
 import { SEED, bytesOf, createScene, frameOf, logged, rawChannel, request }
   from '../rtc/request_scene.mjs';
 import { GROUP, RoomWorld } from '../rtc/room_world.mjs';
@@ -26,10 +27,14 @@ const STRAY = ['', '\n', bytesOf(0), bytesOf(1), bytesOf(100)];
 
 const quoted = (...words) => words.map((word) => JSON.stringify(word));
 const IDS = ['1', '2', '3', '4'];
+/* Fields of `load-reply`, short enough that a frame can have all of them. */
+const LOAD = Object.fromEntries(['refusal', 'concurrency', 'held', 'ahead', 'duration', 'failures']
+  .map((name) => [name, ODD.filter(({ length }) => length < 100)]));
 const HEADER = {
   type: quoted('request', 'reply', 'error', 'cancel', 'message', 'done', 'too-large', 'streams',
-               'piece', 'discard', 'progress', 'dropped'),
-  id: IDS, json: ['true', 'false'], description: ODD, message: ODD, limit: ODD, size: ODD,
+               'piece', 'discard', 'progress', 'dropped', 'load', 'load-reply'),
+  ...LOAD, id: [...IDS, ...IDS, String(Number.MAX_SAFE_INTEGER)],
+  json: ['true', 'false'], description: ODD, message: ODD, limit: ODD, size: ODD,
   code: quoted('failed', 'busy', 'too-large'),
 };
 const CONTROL = {
@@ -88,7 +93,8 @@ test(`a worker survives malformed frames (${HISTORIES} seeds from ${SEED})`, asy
     const { faults, watch } = expectations(), served = anna.twin;
     handle(({ data }) => (data === 'honest' ? data : world.pick([1, bytesOf(LARGE)])));
     await attack(world, anna, () => [served.request(1), served.request(bytesOf(LARGE)),
-                                     served.sendBytes(bytesOf(100)), served.receiveBytes()]
+                                     served.sendBytes(bytesOf(100)), served.receiveBytes(),
+                                     askLoad(served)]
       .forEach(watch));
     const result = request(ben, 'honest');
     await advance(2000);

@@ -20,7 +20,7 @@ import aiortc.sdp
 
 from ..base.errors import PEER_TOO_OLD, AuroraError, AuroraLinkError, log
 from ..base.loop import spawn, wait_for
-from ..channel import message_link, request_link
+from ..channel import load, message_link, request_link
 from ..channel.budget import Budget
 from ..channel.channel import Channel
 from ..channel.transfers import PROTOCOL, Transfers
@@ -224,7 +224,7 @@ class Call:
     def _describe(self, kind: str, sdp: str, number: int, **more: Any) -> None:
         local = {"type": kind, "sdp": sdp}
         if number == 1:
-            more["features"] = [message_link.FEATURE, request_link.FEATURE]
+            more["features"] = [message_link.FEATURE, request_link.FEATURE, load.FEATURE]
             self._first_offer_sdp = self._remote_sdp if self.is_incoming else sdp
         signal = {"session": self.session, "description": local, "round": number, **more}
         identity = self._calls.transport.identity
@@ -276,6 +276,7 @@ class Call:
         """No signature covers `features`, so those of later descriptions are ignored."""
         self._link.is_supported = message_link.FEATURE in features
         self._requests.is_supported = self._link.is_supported and request_link.FEATURE in features
+        self._requests.load.is_supported = self._requests.is_supported and load.FEATURE in features
         self._remote_sdp, remote = sdp, RemoteDescription(sdp)
         await self._apply("offer" if self.is_incoming else "answer", remote)
         dtls = self._connection.sctp.transport

@@ -15,8 +15,10 @@ from ..base.encoding import copy_bytes
 from ..base.errors import PEER_TOO_OLD, AuroraArgumentError, AuroraLinkError, log
 from ..registry.arguments import seconds
 from .aiortc_members import SEND_QUEUES
+from .load import TOO_OLD, Load
 from .message_link import MessageLink
 from .payload import Payload, encode_payload
+from .request_handler import DRAINING
 from .request_link import RequestLink
 from .transfer_messages import OnProgress, Transfer, check_on_progress
 from .transfer_receiver import MAX_BYTES, check_max_bytes
@@ -230,11 +232,21 @@ class Channel:
     async def _request(
         self, payload: Payload, timeout: float, max_bytes: float, on_progress: OnProgress
     ) -> Transfer:
+        if self._requests is not None and self._requests.load.is_peer_draining:
+            raise AuroraLinkError(f"{self.peer_id}: {DRAINING}", "busy")
         if not self.is_open or self._requests is None or self._requests.is_closed:
             raise self._transfer_error()
         if not self._requests.is_supported:
             raise AuroraLinkError(f"{self.peer_id} {PEER_TOO_OLD}", "unsupported")
         return await self._requests.sender.send(self, payload, timeout, max_bytes, on_progress)
+
+    async def _ask_load(self) -> Load:
+        """Has no timeout, and raises "unsupported" at once if the other library is too old."""
+        if not self.is_open or self._requests is None or self._requests.is_closed:
+            raise self._transfer_error()
+        if not self._requests.load.is_supported:
+            raise AuroraLinkError(f"{self.peer_id}: {TOO_OLD}", "unsupported")
+        return await self._requests.load.ask(self)
 
     def _transfer_error(self) -> AuroraLinkError:
         error = self._closed_error()
@@ -319,4 +331,5 @@ class Channel:
         self._unread.close()
         if self._requests is not None:
             self._requests.sender.fail(self)
+            self._requests.load.fail(self)
         self._told_closed(self)

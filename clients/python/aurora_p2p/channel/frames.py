@@ -15,7 +15,8 @@ SMALL_MAX_BYTES = 32 * 1024  # with its description, a frame fits in one message
 NUMBER_MAX = 2**53 - 1  # the largest integer that JavaScript represents exactly
 MESSAGE_MAX = 1000  # characters of an error's message
 REASON_MAX = 200  # characters of the reason why a channel closes
-ERROR_CODES = ("failed", "no-handler", "busy", "too-large")
+ERROR_CODES = ("failed", "no-handler", "busy", "too-large", "drain-timeout")
+REFUSALS = (None, "no-handler", "draining", "unhealthy")
 LANE_TYPES = ("message", "piece", "discard")  # the frames that carry a room's messages
 RESPONSE_TYPES = ("progress", "done", "too-large", "dropped")  # and the responses to them
 
@@ -128,9 +129,22 @@ def _header(fields: Any, described: Any) -> Header | None:
         header["code"] = fields["code"] if fields.get("code") in ERROR_CODES else "failed"
         header["message"] = printable(fields.get("message"), MESSAGE_MAX)
         header["limit"] = _limit(fields)
-    elif kind not in ("cancel", "goodbye", *LANE_TYPES, *RESPONSE_TYPES):
+    elif kind == "load-reply":
+        header["load"] = _load(fields)
+    elif kind not in ("load", "cancel", "goodbye", *LANE_TYPES, *RESPONSE_TYPES):
         return None
     return header
+
+
+def _load(fields: dict[str, Any]) -> dict[str, Any]:
+    refusal, duration = fields.get("refusal"), fields.get("duration")
+    is_known = isinstance(duration, (int, float)) and 0 <= duration <= NUMBER_MAX
+    return {
+        "refusal": refusal if refusal in REFUSALS else "busy",
+        "concurrency": _number(fields.get("concurrency")) or 1,
+        **{name: _number(fields.get(name)) or 0 for name in ("held", "own", "ahead", "failures")},
+        "duration_s": fields["duration"] / 1000 if is_known else None,
+    }
 
 
 def _number(value: Any) -> int | None:

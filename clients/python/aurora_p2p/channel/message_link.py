@@ -25,7 +25,7 @@ from .unsent import Unsent
 
 PROTOCOL = "aurora-messages"
 FEATURE = "messages"
-REQUEST_TYPES = ("request", "reply", "error", "cancel")
+REQUEST_TYPES = ("request", "reply", "error", "cancel", "load", "load-reply")
 EARLY_MAX_BYTES = 16 * 1024 * 1024  # of frames that have overtaken the call's first channel
 
 OnMessage = Callable[[Header, bytes, bool], None]  # the last argument is true for large data
@@ -102,6 +102,12 @@ class MessageLink:
         if sending is not None and payload is not None:
             self.unsent.add_large_reply(sending, len(payload.view))
         return sending
+
+    def reply_once(self, header: Header) -> None:
+        """Like reply(), but replaces the previous such frame if that is still unsent."""
+        if not self._is_closed:
+            self.open_frames()
+            self.unsent.replace_frame(encode_frame(header))
 
     def _send(
         self, header: Header, payload: Payload | None, on_progress: OnProgress, is_reply: bool

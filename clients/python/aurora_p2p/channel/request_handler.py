@@ -20,13 +20,16 @@ from ..base.loop import spawn
 from .budget import size_limit
 from .frames import parse_content
 from .payload import Payload, encode_payload
-from .request_queue import Incoming, RequestQueue
+from .request_queue import Caller, Incoming, RequestQueue
 from .request_threads import Threads
 from .transfer_messages import Transfer
 from .transfer_receiver import check_max_bytes
 
 QUEUE = 64
 FULL = "the handler's queue is full"
+DRAINING = "the peer is draining"
+LATEST_WEIGHT = 0.25  # of the latest run, in the usual duration
+FAILURES_KEPT_S = 15.0
 # A slower coroutine may have blocked the event loop. The next one then waits for a share of its
 # time, or a full queue would hold up all calls and cancellations.
 SLOW_S, PAUSE_SHARE, PAUSE_MAX_S = 0.05, 0.02, 0.05
@@ -54,6 +57,12 @@ class RequestHandler:
     def __init__(self) -> None:
         self.function: Callable[[Request], Any] | None = None
         self.queue = RequestQueue()
+        self.is_draining = False
+        self.is_unhealthy: Callable[[], bool] = lambda: False
+        self.callers: dict[Caller, None] = {}  # that have sent a request, or asked for the load
+        self._usual_s: float | None = None
+        self._last_started_at = self._last_ended_at = 0.0
+        self._failure_count = 0
         self._concurrency = 0
         self._running_count = 0
         self._tasks: set[asyncio.Task[None]] = set()
@@ -62,6 +71,8 @@ class RequestHandler:
     def replace(self, function: Any, concurrency: int, queue: int, max_bytes: float) -> None:
         """Raises AuroraArgumentError."""
         check_handler("handler", function)
+        if self.is_draining:
+            raise AuroraArgumentError("handler: cannot be set after drain(); use a new client")
         for name, value, least in (("concurrency", concurrency, 1), ("queue", queue, 0)):
             if type(value) is not int or value < least:
                 raise AuroraArgumentError(
@@ -75,8 +86,11 @@ class RequestHandler:
     def admit(self, incoming: Incoming, is_large: bool) -> bool:
         """Lets a request wait, or replies with an error."""
         limit = size_limit(self.queue.max_bytes, incoming.header["json"])
+        self.callers[incoming.caller] = None
         if self.function is None:
             incoming.send_error("no-handler", "the peer has no handler for requests")
+        elif self.is_draining:
+            incoming.send_error("busy", DRAINING)
         elif incoming.size > limit:
             limit = math.floor(limit)
             text = f"the request has {incoming.size} bytes, and the handler's limit is {limit}"
@@ -87,6 +101,26 @@ class RequestHandler:
         else:
             incoming.send_error("busy", FULL)
         return False
+
+    def load_for(self, caller: Caller) -> dict[str, Any]:
+        """Returns the fields of a `load-reply` frame."""
+        refusal, duration_s, now = None, self._usual_s, time.monotonic()
+        if self.function is None:
+            refusal = "no-handler"
+        elif self.is_draining:
+            refusal = "draining"
+        elif self.is_unhealthy():
+            refusal = "unhealthy"
+        elif self.queue.displaced_by(Incoming(caller, {}, 0, False)) is None:
+            refusal = "busy"
+        if duration_s is not None and self._running_count >= self._concurrency:
+            duration_s = max(duration_s, now - self._last_started_at)
+        return {
+            "refusal": refusal, "concurrency": self._concurrency, "held": self.queue.held_count,
+            "own": len(caller.held), "ahead": self.queue.count_ahead(caller),
+            "duration": None if duration_s is None else duration_s * 1000,
+            "failures": 0 if now - self._last_ended_at > FAILURES_KEPT_S else self._failure_count,
+        }
 
     def _find_place(self, incoming: Incoming) -> bool:
         displaced = self.queue.displaced_by(incoming)
@@ -130,7 +164,8 @@ class RequestHandler:
 
     def start_waiting(self) -> None:
         while self._running_count < self._concurrency and (incoming := self.queue.take_next()):
-            incoming.is_running = True
+            incoming.has_started = incoming.is_running = True
+            self._last_started_at = time.monotonic()
             self._running_count += 1
             spawn(self._run(incoming), self._tasks)
 
@@ -140,6 +175,8 @@ class RequestHandler:
             outcome = None if incoming.is_cancelled else await self._handle(incoming)
         except Exception as error:  # such as the system's refusal to start a thread
             outcome = _failure(incoming, error)
+        if not incoming.is_cancelled:
+            self._note_run(started_at, isinstance(outcome, _Failure))
         incoming.is_running, incoming.task, incoming.data = False, None, b""
         self.queue.remove(incoming)
         try:
@@ -151,6 +188,14 @@ class RequestHandler:
         self._running_count -= 1
         self.queue.end_turn(incoming.caller)
         self.start_waiting()
+
+    def _note_run(self, started_at: float, has_failed: bool) -> None:
+        self._last_ended_at = time.monotonic()
+        self._failure_count = self._failure_count + 1 if has_failed else 0
+        if not has_failed:
+            duration_s = self._last_ended_at - started_at
+            usual_s = duration_s if self._usual_s is None else self._usual_s
+            self._usual_s = usual_s + (duration_s - usual_s) * LATEST_WEIGHT
 
     def _reply(self, incoming: Incoming, outcome: Payload | _Failure | None) -> None:
         if isinstance(outcome, _Failure) and not incoming.is_cancelled:

@@ -10,6 +10,7 @@ import asyncio
 from typing import Callable
 
 from .frames import Header
+from .load import CallLoad
 from .message_link import MessageLink
 from .request_handler import RequestHandler
 from .request_queue import Caller, Incoming
@@ -33,6 +34,7 @@ class RequestLink:
         self.sender = RequestSender(peer_id, link)
         self._link, self._handler, self._is_verified = link, handler, is_verified
         self._caller = Caller(link, peer_id)
+        self.load = CallLoad(self._caller, handler, lambda: self.sender.has_unfinished)
         link.unsent.on_resume = handler.start_waiting
         link.unsent.place_count = lambda: handler.queue.place_count
         self._arriving: Incoming | None = None  # the large request whose data we are reading
@@ -47,6 +49,8 @@ class RequestLink:
 
     def _receive(self, header: Header, data: bytes, is_large: bool) -> None:
         kind = header["type"]
+        if not is_large and self._is_handling and self.load.receive(header):
+            return
         if kind == "request":
             incoming = self._take_arriving() if is_large else self._admit(header, len(data), False)
             if incoming is not None:
@@ -112,6 +116,7 @@ class RequestLink:
     def stop_handling(self) -> None:
         """Cancels the other peer's requests, and ignores further ones."""
         self._is_handling = False
+        self._handler.callers.pop(self._caller, None)
         for incoming in list(self._caller.unfinished.values()):
             self._handler.cancel(incoming)
 
@@ -120,3 +125,4 @@ class RequestLink:
         self.is_closed = True
         self.stop_handling()
         self.sender.fail()
+        self.load.fail()

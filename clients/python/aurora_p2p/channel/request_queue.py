@@ -30,6 +30,7 @@ class Caller:
         default_factory=collections.OrderedDict
     )
     backlog_bytes: int = 0
+    confirmation: str = "none"  # of our `drain` frame: "none", "asked" or "confirmed"
 
     @property
     def is_paused(self) -> bool:
@@ -46,6 +47,7 @@ class Incoming:
     is_verified: bool
     data: bytes = b""
     backlog_bytes: int = 0
+    has_started: bool = False
     is_running: bool = False
     is_cancelled: bool = False
     task: asyncio.Task[Any] | None = None  # its transfer or coroutine, which can be cancelled
@@ -133,6 +135,14 @@ class RequestQueue:
             self._turns.pop(caller, None)
 
     # --- Turns ---
+
+    def count_ahead(self, caller: Caller) -> int:
+        """Returns how many requests with a place would start before a new one of this caller."""
+        def waiting_of(one: Caller) -> int:
+            return sum(not incoming.is_running for incoming in one.held)
+
+        turns = waiting_of(caller) + 1
+        return self.held_count - sum(max(0, waiting_of(one) - turns) for one in self.holders)
 
     def add_complete(self, incoming: Incoming) -> None:
         incoming.caller.waiting[incoming] = None

@@ -21,6 +21,7 @@ ERROR_TEXTS = {
     "failed": "the request has failed",
     "no-handler": "the peer has no handler for requests",
     "busy": "the handler's queue is full",
+    "drain-timeout": "the peer has stopped before the request finished",
     "too-large": "the request exceeds the handler's limit",
 }
 
@@ -49,6 +50,10 @@ class RequestSender:
         self._peer_id, self._link = peer_id, link
         self._pending: dict[int, _Pending] = {}
         self._last_number = 0
+
+    @property
+    def has_unfinished(self) -> bool:
+        return any(one.outcome is None for one in self._pending.values())
 
     def _error(self, code: str, text: str) -> AuroraLinkError:
         return AuroraLinkError(f"{self._peer_id}: {text}", code)

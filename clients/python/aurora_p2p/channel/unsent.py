@@ -30,6 +30,7 @@ class Unsent:
         self._raw: Any = None
         self._replies: collections.deque[bytes] = collections.deque()
         self._own: collections.deque[bytes] = collections.deque()
+        self._replaceable: bytes | None = None
         self._large_sizes: dict[asyncio.Task[None], int] = {}  # of replies, oldest first
         self._reply_bytes = 0
 
@@ -66,6 +67,11 @@ class Unsent:
         if len(self._replies) > (count_max := REPLIES_MAX + self.place_count()):
             self._budget.exceed(f"{count_max} unsent replies")
 
+    def replace_frame(self, frame: bytes) -> None:
+        """Adds a reply of which only the latest matters."""
+        self._replaceable = frame
+        self._drain()
+
     def add_large_reply(self, sending: asyncio.Task[None], size: int) -> None:
         self._large_sizes[sending] = size
         self._reply_bytes += size
@@ -79,6 +85,10 @@ class Unsent:
         raw, was_paused = self._raw, self.is_paused
         if raw.readyState in ("closing", "closed"):
             self.clear()
+        has_room = raw.readyState == "open" and raw.bufferedAmount <= BUFFER_MAX_BYTES
+        if self._replaceable and has_room:
+            frame, self._replaceable = self._replaceable, None
+            raw.send(frame)
         while (self._replies or self._own) and raw.readyState == "open":
             if raw.bufferedAmount > BUFFER_MAX_BYTES:
                 break

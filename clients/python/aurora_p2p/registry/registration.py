@@ -154,6 +154,11 @@ class Registration:
         self._version = max(self._version + 1, time.time_ns() // 1_000_000)
         return {**signed(self.identity, words, self._version), **fallback, **self._health_fields()}
 
+    def reports_unhealthy(self) -> bool:
+        """True if the program has reported the peer as unhealthy, or started maintenance."""
+        is_unhealthy = self.reports.get("health", {}).get("health") == "unhealthy"
+        return is_unhealthy or bool(self.reports.get("maintenance"))
+
     def _health_fields(self) -> dict[str, Any]:
         fields: dict[str, Any] = {} if self.check is None else {"check": self.check}
         if self.is_permanent:

@@ -5,6 +5,7 @@ import { connectionClassOf, isNode } from '../base/host.js';
 import { publicKeyOf } from '../base/identity_keys.js';
 import { whenPageIsUnloaded } from '../base/page_lifecycle.js';
 import { clearTimer, onAbort, setTimer, systemTimers } from '../base/timers.js';
+import { drainQueue } from '../channel/drain.js';
 import { Calls, admitOf, packageFaultOf, parseConnectOptions, unverifiedError } from './manager.js';
 import { inOrder, withProtection } from './protected_transport.js';
 import { reportCall } from './reports.js';
@@ -16,7 +17,7 @@ import { signSignal, verifySignal, whyNoSignatures } from './signatures.js';
  * @typedef {Pick<import('../registry/registration.js').Registration,
  *   'socket' | 'trouble' | 'isHeartbeating' | 'reach'>} Registration
  * @typedef {Pick<import('../registry/description.js').Description,
- *   'peerId' | 'identity'>} Description
+ *   'peerId' | 'identity' | 'reports'>} Description
  * @typedef {ReturnType<PublishedClient['connect']>} Opening
  *
  * @typedef {object} Hooks
@@ -65,6 +66,8 @@ export class ClientCalls {
       onResult: (result) => reportsCalls && reportCall(this.#anySocket, result),
     };
     this.#calls = this.#createCalls(options);
+    this.#calls.requestQueue.isUnhealthy = () => description.reports.health.health === 'unhealthy'
+      || description.reports.maintenance.maintenance === true;
     nodes.on('placed', () => {
       this.#calls.onTransportReady();
       if (this.#acceptsCalls) this.prepare();
@@ -196,6 +199,11 @@ export class ClientCalls {
   handleRequests(handler, options) {
     this.#calls.requestQueue.setHandler(handler, options);
     this.prepare();
+  }
+
+  /** @param {number} timeoutMs */
+  drain(timeoutMs) {
+    return drainQueue(this.#calls.requestQueue, systemTimers, timeoutMs);
   }
 
   /** @param {string} peerId @param {object} signal is not checked yet */

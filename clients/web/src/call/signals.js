@@ -30,7 +30,7 @@ const INTERFACE_BITS = 0xffe0ff;
  * large that the node closes the WebSocket, which all calls share. */
 export const TEXT_MAX_CHARS = 1024;
 const SECTION_INDEX_MAX = 65535;
-const FEATURES = ['messages', 'streams', 'requests', 'candidates'];
+const FEATURES = ['messages', 'streams', 'requests', 'load', 'candidates'];
 
 /** Returns what this client supports, as fields of its message in the first round. */
 export const announcement = () => ({ compression: supportedCompression(), features: FEATURES });

@@ -10,14 +10,15 @@ const LINE_FEED = 10;
 const FRAME_MAX_BYTES = 64 << 10;
 export const ERROR_MAX_CHARS = 1000;
 const REASON_MAX_CHARS = 200;
-const ERROR_CODES = ['no-handler', 'busy', 'too-large'];
+const ERROR_CODES = ['no-handler', 'busy', 'too-large', 'drain-timeout'];
+const REFUSALS = ['no-handler', 'draining', 'unhealthy'];
 
 const decoder = new TextDecoder();
 
 /**
  * @typedef {{type: string, id: number, json: boolean, code: string, message: string,
- *   limit: number, size: number | null}} Header of a message, a request or a response.
- *   `streams` has no `id`.
+ *   limit: number, size: number | null, load?: import('./load.js').Load}} Header of a message, a
+ *   request or a response. `streams` has no `id`.
  * @typedef {{header: Header, data: ArrayBuffer, describe: () => unknown}} Frame
  * @typedef {{type: string, id: number, size: number | null, limit: number, reason: string | null,
  *   header: Header | null, describe: () => unknown}} Control a text of the transfer protocol
@@ -47,6 +48,14 @@ const descriptionIn = (text) => () => JSON.parse(text).description;
 const describerOf = (text, { description = null }) =>
   (description && typeof description === 'object' ? descriptionIn(text) : constant(description));
 
+/** @param {any} fields @returns {import('./load.js').Load} */
+const parseLoad = ({ refusal = null, concurrency, held, own, ahead, duration, failures }) => ({
+  refusal: refusal === null || REFUSALS.includes(refusal) ? refusal : 'busy',
+  concurrency: countOf(concurrency) || 1, failures: countOf(failures) ?? 0,
+  held: countOf(held) ?? 0, own: countOf(own) ?? 0, ahead: countOf(ahead) ?? 0,
+  durationMs: Number.isFinite(duration) && duration >= 0 ? duration : null,
+});
+
 /** @param {any} fields @returns {Header | null} */
 function parseHeader(fields) {
   const { type, id, json, code, message, limit, size } = fields ?? {};
@@ -55,7 +64,7 @@ function parseHeader(fields) {
   return { type, id: type === 'streams' ? 0 : id, json: json === true, code: knownCode,
            message: typeof message === 'string' ? message.slice(0, ERROR_MAX_CHARS) : knownCode,
            limit: countOf(typeof limit === 'number' && Math.floor(limit)) ?? 0,
-           size: countOf(size) };
+           size: countOf(size), ...type === 'load-reply' && { load: parseLoad(fields) } };
 }
 
 /** @param {unknown} frame a message of the channel `small` or `files`

@@ -67,6 +67,8 @@ export class MessageLink {
   /** The unfinished large responses, in order. @type {Set<Payload>} */
   #largeResponses = new Set();
   #responseBytes = 0;
+  /** The last frame of respondOnce(). */
+  #replaceable = encodeFrame({});
   /** The last attempt has left frames or responses unsent. */
   #isWaiting = false;
   /** The other side's page reads no more frames, and is about to close the connection. A send()
@@ -239,13 +241,23 @@ export class MessageLink {
     }
     const limit = RESPONSES_MAX + this.#environment.requestQueue.placesMax;
     if (this.#responses.size >= limit) this.budget.exceed(`${limit} unsent replies`);
-    else {
-      const frame = encodeFrame(header, payload);
-      this.#responses.add(frame);
-      this.#responseBytes += costOf(frame.length);
-      this.#flush();
-    }
+    else this.#respondWith(encodeFrame(header, payload));
     return () => {};
+  }
+
+  /** Like respond(), but replaces the previous such frame if that is still unsent.
+   * @param {Header} header */
+  respondOnce(header) {
+    if (this.#responses.delete(this.#replaceable))
+      this.#responseBytes -= costOf(this.#replaceable.length);
+    this.#respondWith(this.#replaceable = encodeFrame(header));
+  }
+
+  /** @param {ReturnType<typeof encodeFrame>} frame */
+  #respondWith(frame) {
+    this.#responses.add(frame);
+    this.#responseBytes += costOf(frame.length);
+    this.#flush();
   }
 
   /** True while the other side's requests must wait for its earlier replies. The large one that is

@@ -3,6 +3,7 @@
 import { invalid } from '../base/error.js';
 import { checkNames } from '../base/options.js';
 import { sizeLimitOf } from './budget.js';
+import { DRAINING } from './load.js';
 import { maxBytesOf } from './transfer_receiver.js';
 
 const QUEUE = 64;
@@ -16,6 +17,9 @@ const SLOW_MS = 10;
  * fast handler answer a burst of 30,000 requests, however slowly the replies travel. */
 const BACKLOG_MAX_BYTES = 32 << 20;
 const ENTRY_BYTES = 1024;
+/* The weight of the latest run in the usual duration. */
+const LATEST_WEIGHT = 0.25;
+const FAILURES_KEPT_MS = 15000;
 const FULL = { code: 'busy', message: 'its queue of requests is full' };
 
 /**
@@ -28,6 +32,9 @@ const FULL = { code: 'busy', message: 'its queue of requests is full' };
  * @property {number} size
  * @property {(refusal: Refusal) => void} refuse must call remove()
  * @property {number} [backlogBytes] the queue sets this while the request waits without a place
+ * @property {boolean} [hasStarted] the queue sets this too
+ * @property {boolean} [isRemoved] likewise
+ * @property {boolean} [hasFailed] its caller has got an error
  *
  * @typedef {object} Share what one caller holds
  * @property {Caller} caller
@@ -47,6 +54,16 @@ export class RequestQueue {
   /** @type {Handler | undefined} */
   handler;
   placesMax = 0;
+  isDraining = false;
+  isUnhealthy = () => false;
+  /** The calls that have sent a request, or asked for the load.
+   * @type {Set<import('./load.js').CallLoad>} */
+  calls = new Set();
+  /** @type {number | null} */
+  #usualMs = null;
+  #lastStartedAt = 0;
+  #lastEndedAt = 0;
+  #failureCount = 0;
   #concurrency = 0;
   #maxBytes = 0;
   #placeCount = 0;
@@ -68,6 +85,7 @@ export class RequestQueue {
   /** @param {Handler} handler @param {import('../../aurora.js').HandlerOptions} options */
   setHandler(handler, options = {}) {
     if (typeof handler !== 'function') throw invalid('handler', 'must be a function');
+    if (this.isDraining) throw invalid('handler', 'cannot be set after drain(); use a new client');
     checkNames(options, ['concurrency', 'queue', 'maxBytes']);
     const { concurrency = 1, queue = QUEUE } = options;
     for (const [field, value, least] of /** @type {const} */ (
@@ -81,7 +99,7 @@ export class RequestQueue {
     this.startWaiting();
   }
 
-  /** @param {Entry} entry @returns {Share} */
+  /** @param {{caller: Caller}} entry @returns {Share} */
   #shareOf({ caller }) {
     const share = this.#shares.get(caller) ?? { caller, places: 0, bytes: 0, backlogBytes: 0,
                                                 displaceable: new Set(), waiting: new Map() };
@@ -95,6 +113,7 @@ export class RequestQueue {
   admit(entry, { header, isLarge, frameBytes }) {
     const limit = sizeLimitOf(header, this.#maxBytes), share = this.#shareOf(entry);
     if (!this.handler) return { code: 'no-handler', message: 'it has no request handler' };
+    if (this.isDraining) return DRAINING;
     if (entry.size > limit) return { code: 'too-large', limit };
     const bytes = frameBytes + ENTRY_BYTES;
     if (!isLarge && (share.caller.isPaused || share.backlogBytes > 0)
@@ -123,13 +142,36 @@ export class RequestQueue {
       const lacksPlace = this.#placeCount >= this.placesMax;
       if (!lacksPlace && this.#heldBytes + size <= Math.max(this.#maxBytes, HELD_BYTES_MAX))
         return true;
-      const unit = lacksPlace ? 'places' : 'bytes', wanted = own[unit] + (lacksPlace ? 1 : size);
-      const victim = [...this.#holders].sort((one, other) => other[unit] - one[unit])
-        .find((share) => share !== own && share.displaceable.size > 0
-          && (share[unit] > wanted || share.caller.isPaused));
+      const victim = this.#victimOf(own, lacksPlace ? 'places' : 'bytes', lacksPlace ? 1 : size);
       if (!victim) return false;
       [...victim.displaceable].pop()?.refuse(FULL);
     }
+  }
+
+  /** Returns the share that must give way to a further `amount` of another, if one must.
+   * @param {Share} own @param {'places' | 'bytes'} unit @param {number} amount */
+  #victimOf(own, unit, amount) {
+    return [...this.#holders].sort((one, other) => other[unit] - one[unit])
+      .find((share) => share !== own && share.displaceable.size > 0
+        && (share[unit] > own[unit] + amount || share.caller.isPaused));
+  }
+
+  /** @param {Caller} caller @returns {import('./load.js').Load} */
+  loadFor(caller) {
+    const own = this.#shareOf({ caller }), turns = own.displaceable.size + 1;
+    const now = this.#timers.now();
+    let ahead = this.#placeCount, durationMs = this.#usualMs, refusal = null;
+    for (const { displaceable } of this.#holders) ahead -= Math.max(0, displaceable.size - turns);
+    if (durationMs !== null && this.#runningCount >= this.#concurrency)
+      durationMs = Math.max(durationMs, now - this.#lastStartedAt);
+    const failures = now - this.#lastEndedAt > FAILURES_KEPT_MS ? 0 : this.#failureCount;
+    if (!this.handler) refusal = 'no-handler';
+    else if (this.isDraining) refusal = 'draining';
+    else if (this.isUnhealthy()) refusal = 'unhealthy';
+    else if (this.#placeCount >= this.placesMax && !this.#victimOf(own, 'places', 1))
+      refusal = 'busy';
+    return { refusal, concurrency: this.#concurrency, held: this.#placeCount, own: own.places,
+             ahead, durationMs, failures };
   }
 
   /** The request's data has arrived.
@@ -144,6 +186,7 @@ export class RequestQueue {
   /** Forgets a request. One that runs keeps its place until its handler has returned.
    * @param {Entry} entry */
   remove(entry) {
+    entry.isRemoved = true;
     const share = this.#shareOf(entry);
     if (this.#take(share, entry)) this.#count(share, entry, -1);
   }
@@ -171,20 +214,32 @@ export class RequestQueue {
     }
   }
 
+  /** @param {Entry} entry @param {number} endedAt @param {number} ms */
+  #noteRun({ hasFailed }, endedAt, ms) {
+    const usualMs = this.#usualMs ?? ms;
+    this.#lastEndedAt = endedAt;
+    this.#failureCount = hasFailed ? this.#failureCount + 1 : 0;
+    if (!hasFailed) this.#usualMs = usualMs + (ms - usualMs) * LATEST_WEIGHT;
+  }
+
   /** @param {Share} share */
   async #runNext(share) {
     const [[entry, run]] = share.waiting, { now, defer } = this.#timers, startedAt = now();
     if (!this.#take(share, entry)) this.#count(share, entry, 1);
     this.#endTurn(share);
     this.#runningCount++;
+    this.#lastStartedAt = startedAt;
+    entry.hasStarted = true;
     await run(/** @type {Handler} */ (this.handler));
+    const ms = Math.max(now() - startedAt, 0);
+    if (!entry.isRemoved) this.#noteRun(entry, startedAt + ms, ms);
     this.#count(share, entry, -1);
     const finish = () => {
       this.#runningCount--;
       this.#endTurn(share);
       this.startWaiting();
     };
-    if (now() - startedAt > SLOW_MS) defer(finish);
+    if (ms > SLOW_MS) defer(finish);
     else finish();
   }
 }

@@ -4,6 +4,7 @@
  * docs/reference/requests.md, "Request protocol", describes the frames. */
 import { AuroraError, oldPeerError } from '../base/error.js';
 import { sizeLimitOf } from './budget.js';
+import { CallLoad, DRAINING } from './load.js';
 import { encodePayload } from './payload.js';
 import { ServedRequests } from './served_requests.js';
 import { NamedTimers, msOf, onAbort } from '../base/timers.js';
@@ -30,6 +31,7 @@ export class Requests {
   #lastId = 0;
   #link;
   #served;
+  #load;
   #environment;
 
   /** @param {import('../call/rtc.js').Environment} environment
@@ -39,6 +41,8 @@ export class Requests {
     this.#environment = environment;
     this.#link = link;
     this.#served = new ServedRequests(environment, link, trust);
+    this.#load =
+      new CallLoad(environment.requestQueue, link, this.#pending, this.#served.unfinished);
   }
 
   /** @param {import('../call/rtc.js').Channel} channel @param {unknown} data
@@ -52,6 +56,7 @@ export class Requests {
       const errorOf = (/** @type {string} */ code, /** @type {string} */ text) =>
         new AuroraError(code, `${peerId}: ${text}`, { peerId });
       const abortedError = () => errorOf('aborted', 'the request was cancelled');
+      if (this.#load.isPeerDraining) throw errorOf(DRAINING.code, DRAINING.message);
       checkOpen(channel, peerId);
       if (!link.supports('requests')) throw oldPeerError(peerId);
       if (signal?.aborted) throw abortedError();
@@ -104,6 +109,7 @@ export class Requests {
   /** Ignores frames that are not about requests. @param {Incoming} incoming */
   receive(incoming) {
     const { type, id } = incoming.header;
+    if (this.#load.receive(incoming.header)) return;
     if (type === 'request') this.#link.budget.guard(() => this.#served.receive(incoming));
     else if (type === 'cancel') this.#served.cancel(id);
     else if (type === 'reply' || type === 'error') {
@@ -116,5 +122,6 @@ export class Requests {
   /** The call has ended. Our own requests fail with their channels. */
   close() {
     this.#served.close();
+    this.#load.close();
   }
 }

@@ -60,6 +60,10 @@ export class ServedRequests {
     link.onResume = () => requestQueue.startWaiting();
   }
 
+  get unfinished() {
+    return this.#served;
+  }
+
   /** @param {Incoming} incoming a request */
   async receive(incoming) {
     const { id } = incoming.header;
@@ -141,6 +145,7 @@ export class ServedRequests {
   #forget(served, refusal) {
     if (!this.#isUnfinished(served)) return;
     this.#served.delete(served.id);
+    served.hasFailed ||= Boolean(refusal);
     if (refusal) this.#link.respond({ type: 'error', id: served.id, ...refusal });
   }
 

@@ -104,7 +104,8 @@ export class Description {
   identity = null;
   /** @type {PublishedClient['vouchedBecause']} */
   vouchedBecause = null;
-  /** The program's last reports about the peer, repeated with every registration. */
+  /** The program's last reports about the peer, repeated with every registration.
+   * @type {Record<'health' | 'maintenance', Record<string, any>> & {written: WeakSet<object>}} */
   reports = { health: {}, maintenance: {}, written: new WeakSet() };
   #fields;
   #limits;
