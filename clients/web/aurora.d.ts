@@ -518,9 +518,14 @@ export interface TransferMethods {
   receiveBytes(options?: ReceiveBytesOptions): Promise<Transfer>;
   /**
    * Sends JSON or bytes to the other side's request handler, and resolves with its reply. Several
-   * requests can be pending at once. A buffer is copied at the call.
+   * requests can be pending at once. A buffer is copied at the call. A streamed reply is joined.
    */
   request(data: unknown, options?: RequestOptions): Promise<Reply>;
+  /**
+   * Like request(), but yields each part of a streamed reply, or a plain reply as one part. The
+   * first read sends the request, and leaving the loop cancels it. `maxBytes` applies to each part.
+   */
+  parts(data: unknown, options?: RequestOptions): AsyncGenerator<Reply, void, undefined>;
 }
 
 export interface RequestOptions {
@@ -545,7 +550,8 @@ export interface Reply {
 
 /**
  * Returns the reply's data, or the result of `request.reply()`. It may be asynchronous. If it
- * throws, the caller gets `failed` with the error's message.
+ * throws, the caller gets `failed` with the error's message. A generator, an async iterable or a
+ * ReadableStream is streamed, and each of its items is one part.
  */
 export type RequestHandler = (request: PeerRequest) => unknown;
 
@@ -560,7 +566,7 @@ export interface PeerRequest {
   isVerified: boolean;
   /** Aborted when the caller no longer waits for the reply. */
   signal: Browser<'AbortSignal'>;
-  /** Makes a reply with a description, which the handler must return. */
+  /** Makes a reply or a part with a description, which the handler must return or yield. */
   reply(data: unknown, description?: unknown): Reply;
 }
 

@@ -22,6 +22,16 @@ export function request(channel, data, options) {
   return result;
 }
 
+/** Reads at most `count` parts. Returns an object that gets them, and then `isDone` or `error`. */
+export function readParts(iterator, count = Infinity) {
+  const result = { parts: [], isDone: false };
+  (async () => {
+    for await (const part of iterator) if (result.parts.push(part) >= count) break;
+    result.isDone = true;
+  })().catch((error) => { result.error = error; });
+  return result;
+}
+
 /** Returns a worker, and the channels of two callers to it. */
 export async function createScene(seed) {
   const world = new World(seed), advance = (ms) => world.clock.advance(ms);

@@ -25,7 +25,8 @@ function isPlain(value, depth) {
     for (let i = 0; i < value.length; i++) if (!isPlain(value[i], depth + 1)) return false;
     return true;
   }
-  if (Object.getPrototypeOf(value) !== Object.prototype) return false;
+  if (Object.getPrototypeOf(value) !== Object.prototype || value[Symbol.asyncIterator])
+    return false;
   for (const key in value) if (!isPlain(value[key], depth + 1)) return false;
   return true;
 }
@@ -52,6 +53,7 @@ function lossOf(value) {
   /* A built-in object keeps its contents in internal slots, even if it also has some fields. */
   const isBuiltIn = type !== 'Object' && typeof Reflect.get(globalThis, type) === 'function';
   const isOpaque = isBuiltIn || value[Symbol.asyncIterator]
+    || (value[Symbol.iterator] && typeof value.next === 'function')
     || (Object.keys(value).length === 0 && inheritsMembers(value));
   if (!isOpaque) return undefined;
   const advice = isBuffer(value) ? 'convert it to base64 or an array'

@@ -210,6 +210,8 @@ export class Call {
       ...this.#transfers.attach(channel), /* after that listener, which sets `closeReason` */
       /** @param {unknown} data @param {import('../../aurora.js').RequestOptions} [options] */
       request: (data, options = {}) => this.#requests.send(channel, data, options),
+      /** @param {unknown} data @param {import('../../aurora.js').RequestOptions} [options] */
+      parts: (data, options = {}) => this.#requests.parts(channel, data, options),
     });
     Object.defineProperties(channel, Object.getOwnPropertyDescriptors(members));
     holdEvents(channel, 'message', this.#budget, this.#defer); /* last, as it may delay `close` */

@@ -7,18 +7,21 @@ import { encodeText } from '../base/encoding.js';
 
 const LINE_FEED = 10;
 /* The largest message that all WebRTC implementations accept, so no client sends more. */
-const FRAME_MAX_BYTES = 64 << 10;
+export const FRAME_MAX_BYTES = 64 << 10;
+/** What a stream's frame costs besides its length, so that tiny parts are bounded too. */
+export const PART_OVERHEAD_BYTES = 1024;
 export const ERROR_MAX_CHARS = 1000;
 const REASON_MAX_CHARS = 200;
-const ERROR_CODES = ['no-handler', 'busy', 'too-large', 'drain-timeout'];
+const ERROR_CODES = ['no-handler', 'busy', 'too-large', 'timeout', 'drain-timeout'];
 const REFUSALS = ['no-handler', 'draining', 'unhealthy'];
 
 const decoder = new TextDecoder();
 
 /**
  * @typedef {{type: string, id: number, json: boolean, code: string, message: string,
- *   limit: number, size: number | null, load?: import('./load.js').Load}} Header of a message, a
- *   request or a response. `streams` has no `id`.
+ *   limit: number, size: number | null, seq: number | null, window: number | null,
+ *   bytes: number | null, load?: import('./load.js').Load}} Header of a message, a request or a
+ *   response. `streams` has no `id`.
  * @typedef {{header: Header, data: ArrayBuffer, describe: () => unknown}} Frame
  * @typedef {{type: string, id: number, size: number | null, limit: number, reason: string | null,
  *   header: Header | null, describe: () => unknown}} Control a text of the transfer protocol
@@ -58,16 +61,17 @@ const parseLoad = ({ refusal = null, concurrency, held, own, ahead, duration, fa
 
 /** @param {any} fields @returns {Header | null} */
 function parseHeader(fields) {
-  const { type, id, json, code, message, limit, size } = fields ?? {};
+  const { type, id, json, code, message, limit, size, seq, window, bytes } = fields ?? {};
   if (typeof type !== 'string' || !(type === 'streams' || Number.isSafeInteger(id))) return null;
   const knownCode = ERROR_CODES.includes(code) ? code : 'failed';
   return { type, id: type === 'streams' ? 0 : id, json: json === true, code: knownCode,
            message: typeof message === 'string' ? message.slice(0, ERROR_MAX_CHARS) : knownCode,
            limit: countOf(typeof limit === 'number' && Math.floor(limit)) ?? 0,
-           size: countOf(size), ...type === 'load-reply' && { load: parseLoad(fields) } };
+           size: countOf(size), seq: countOf(seq), window: countOf(window), bytes: countOf(bytes),
+           ...type === 'load-reply' && { load: parseLoad(fields) } };
 }
 
-/** @param {unknown} frame a message of the channel `small` or `files`
+/** @param {unknown} frame a message of the channel `small`, `files` or `parts`
  * @returns {Frame | null} */
 export function parseFrame(frame) {
   const { byteLength } = /** @type {ArrayBuffer} */ (frame);

@@ -17,6 +17,10 @@ const BUFFER_MAX_BYTES = 1 << 20;
 const PAUSE_BYTES = 4 << 20;
 const RESPONSE_MIN_BYTES = 256;
 const RESPONSES_MAX = 65536;
+/* A stream's frame up to this size uses the channel for frames, while that buffers little. So a
+ * token neither waits for another channel to open, nor behind a file. */
+const TOKEN_MAX_BYTES = 4 << 10;
+const TOKENS_BUFFER_BYTES = 16 << 10;
 
 /**
  * @typedef {{type: string} & Record<string, any>} Header one that we send
@@ -59,6 +63,11 @@ export class MessageLink {
   /** Ours for a room's files, whose buffer must delay no other frame.
    * @type {RTCDataChannel | null} */
   #fileChannel = null;
+  /** Likewise for streamed replies, which a room's files must not starve.
+   * @type {RTCDataChannel | null} */
+  #partChannel = null;
+  /** Each is called once, in order, when writePart() may succeed again. @type {Set<() => void>} */
+  partWaiters = new Set();
   /** Frames that wait for the channel. @type {Set<ReturnType<typeof encodeFrame>>} */
   #frames = new Set();
   /** Likewise, those that the other side has caused. They are sent first, or our own backlog would
@@ -122,13 +131,13 @@ export class MessageLink {
   accept(channel) {
     if (channel.protocol !== PROTOCOL) return false;
     const { label } = channel;
-    if (!['small', 'large', 'files'].includes(label)) return true;
+    if (!['small', 'large', 'files', 'parts'].includes(label)) return true;
     channel.binaryType = 'arraybuffer';
     holdEvents(channel, 'message', this.budget, this.#environment.timers.defer);
     this.#started.then(() => {
       if (label === 'large') this.#receiver.attach(channel);
-      else if (label === 'files') this.#read(channel, true);
-      else this.#attach(channel);
+      else if (label === 'small') this.#attach(channel);
+      else this.#read(channel, label === 'files');
     });
     return true;
   }
@@ -146,6 +155,8 @@ export class MessageLink {
     channel.onopen = channel.onbufferedamountlow = () => {
       this.#flush();
       this.onWritable();
+      for (const wake of this.partWaiters) wake();
+      this.partWaiters.clear();
     };
     channel.bufferedAmountLowThreshold = BUFFER_MAX_BYTES / 2;
     return channel;
@@ -204,6 +215,23 @@ export class MessageLink {
     try {
       (isFile ? this.#fileChannel : this.#channel)?.send(frame);
       this.isUsed = true;
+      return true;
+    } catch {
+      return false; /* as in #flush() */
+    }
+  }
+
+  /** Sends a frame of a streamed reply, or returns false if it has to wait.
+   * @param {ReturnType<typeof encodeFrame>} frame */
+  writePart(frame) {
+    if (this.#isPeerUnloading) return false;
+    try {
+      const isToken = frame.length <= TOKEN_MAX_BYTES && this.isWritable(false)
+        && Number(this.#channel?.bufferedAmount) <= TOKENS_BUFFER_BYTES;
+      const channel = isToken ? this.#channel
+        : this.#partChannel ??= this.#watchBuffer(this.#open('parts'));
+      if (channel?.readyState !== 'open' || channel.bufferedAmount > BUFFER_MAX_BYTES) return false;
+      channel.send(frame);
       return true;
     } catch {
       return false; /* as in #flush() */

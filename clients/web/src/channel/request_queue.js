@@ -69,6 +69,7 @@ export class RequestQueue {
   #placeCount = 0;
   #heldBytes = 0;
   #runningCount = 0;
+  #refusedAt = -Infinity;
   /** @type {WeakMap<Caller, Share>} */
   #shares = new WeakMap();
   /** The shares with a place. @type {Set<Share>} */
@@ -123,7 +124,16 @@ export class RequestQueue {
     } else if (this.#makeRoom(share, entry.size)) {
       share.displaceable.add(entry);
       this.#count(share, entry, 1);
-    } else return FULL;
+    } else {
+      this.#refusedAt = this.#timers.now();
+      return FULL;
+    }
+  }
+
+  /** True if a request waits for a running one, or has lately found no place. @param {number} ms */
+  isWantedWithin(ms) {
+    return this.#timers.now() - this.#refusedAt <= ms
+      || [...this.#turns].some(({ caller }) => !caller.isPaused);
   }
 
   /** Takes or frees a place. @param {Share} share @param {Entry} entry @param {1 | -1} sign */

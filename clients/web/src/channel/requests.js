@@ -5,6 +5,8 @@
 import { AuroraError, oldPeerError } from '../base/error.js';
 import { sizeLimitOf } from './budget.js';
 import { CallLoad, DRAINING } from './load.js';
+import { PartJoiner } from './part_joiner.js';
+import { PartReader, WINDOW_BYTES } from './part_reader.js';
 import { encodePayload } from './payload.js';
 import { ServedRequests } from './served_requests.js';
 import { NamedTimers, msOf, onAbort } from '../base/timers.js';
@@ -17,7 +19,17 @@ const TIMEOUT_MS = 120000;
 /**
  * @typedef {import('./message_link.js').Incoming} Incoming
  * @typedef {{data: any, description: any}} Reply
+ * @typedef {import('../call/rtc.js').Channel} Channel
+ * @typedef {import('../../aurora.js').RequestOptions} Options
  */
+
+/** Checks the arguments, and copies the data. @param {unknown} data @param {Options} options */
+function prepare(data, options) {
+  checkOptions(options, 'description', 'timeout', 'maxBytes');
+  const { timeout } = options;
+  return { timeoutMs: timeout === Infinity ? timeout : msOf('timeout', timeout, TIMEOUT_MS),
+           maxBytes: maxBytesOf(options), payload: encodePayload(data, options.description) };
+}
 
 /** The rule: a request is sent once, and ends with its reply or an error. A caller that gives up
  * for any reason sends `cancel`, which frees the request's place in the handler's queue. */
@@ -45,41 +57,91 @@ export class Requests {
       new CallLoad(environment.requestQueue, link, this.#pending, this.#served.unfinished);
   }
 
-  /** @param {import('../call/rtc.js').Channel} channel @param {unknown} data
-   * @param {import('../../aurora.js').RequestOptions} options @returns {Promise<Reply>} */
-  send(channel, data, options) {
+  /** @param {Channel} channel @param {unknown} data @param {Options} options
+   * @returns {Promise<Reply>} */
+  async send(channel, data, options) {
+    const prepared = prepare(data, options), { peerId } = this.#link;
+    const result = await this.#exchange(channel, prepared, options);
+    if (!(result instanceof PartReader)) return result;
+    const joiner = new PartJoiner(prepared.maxBytes, (text) =>
+      new AuroraError('too-large', `${peerId}: ${text}`, { peerId }));
+    const parts = result.read((part) => joiner.add(part));
+    while (!(await parts.next()).done);
+    return joiner.finish();
+  }
+
+  /** Sends the request at the first read, so that one that is never read holds no place.
+   * @param {Channel} channel @param {unknown} data @param {Options} options
+   * @returns {AsyncGenerator<Reply>} */
+  parts(channel, data, options) {
+    const leaving = new AbortController();
+    const prepared = (async () => prepare(data, options))();
+    prepared.catch(() => {}); /* the first read throws it */
+    const exchange = async () => this.#exchange(channel, await prepared, options, leaving.signal);
+    const parts = (async function* read() {
+      try {
+        const result = await exchange();
+        if (!(result instanceof PartReader)) yield result;
+        else yield* result.read((part) => ({ data: part.data, description: part.description }));
+      } catch (error) {
+        if (!leaving.signal.aborted) throw error;
+      } finally {
+        leaving.abort();
+      }
+    })();
+    /* A generator's own return() would first wait for a pending read. */
+    const finish = parts.return.bind(parts);
+    parts.return = (value) => {
+      leaving.abort();
+      return finish(value);
+    };
+    return parts;
+  }
+
+  /** Resolves with a plain reply, or with the reader of a stream as soon as that has begun.
+   * @param {Channel} channel @param {ReturnType<typeof prepare>} prepared @param {Options} options
+   * @param {AbortSignal} [leaving] also cancels it @returns {Promise<Reply | PartReader>} */
+  #exchange(channel, { timeoutMs, maxBytes, payload }, options, leaving) {
     return new Promise((resolve, reject) => {
-      checkOptions(options, 'description', 'timeout', 'maxBytes');
-      const link = this.#link, { peerId } = link, { timeout, signal } = options;
-      const timeoutMs = timeout === Infinity ? timeout : msOf('timeout', timeout, TIMEOUT_MS);
-      const maxBytes = maxBytesOf(options), payload = encodePayload(data, options.description);
+      const link = this.#link, { peerId } = link, { signal } = options;
       const errorOf = (/** @type {string} */ code, /** @type {string} */ text) =>
         new AuroraError(code, `${peerId}: ${text}`, { peerId });
       const abortedError = () => errorOf('aborted', 'the request was cancelled');
       if (this.#load.isPeerDraining) throw errorOf(DRAINING.code, DRAINING.message);
       checkOpen(channel, peerId);
       if (!link.supports('requests')) throw oldPeerError(peerId);
-      if (signal?.aborted) throw abortedError();
+      if (signal?.aborted || leaving?.aborted) throw abortedError();
 
       const id = ++this.#lastId, timers = new NamedTimers(this.#environment.timers);
-      /** @param {Reply | Error} result */
+      const { now } = this.#environment.timers;
+      /** @type {PartReader | undefined} */
+      let reader;
+      /** @param {Reply | Error | null} result null if a stream has arrived in full */
       const settle = (result) => {
         if (!this.#pending.delete(id)) return;
         timers.close();
-        forgetSignal();
+        for (const forget of forgetSignals) forget();
+        reader?.close(result instanceof Error ? result : null);
         closers.delete(onClose);
         if (result instanceof Error) {
           cancel();
           link.send({ type: 'cancel', id });
           reject(result);
-        } else resolve(result);
+        } else if (result) resolve(result);
       };
       const onClose = () => settle(channel.closeReason ?? closedError(peerId));
-      const restartTimer = () => timers.set('timeout', timeoutMs, () =>
-        settle(errorOf('timeout', `no reply in ${timeoutMs} ms`)));
-      this.#pending.set(id, ({ header, size, read }) => {
-        const { type, code, message, limit } = header, ownLimit = sizeLimitOf(header, maxBytes);
-        if (type === 'error')
+      const restartTimer = () => (reader?.isWaiting === false ? timers.clear('timeout')
+        : timers.set('timeout', timeoutMs, () =>
+          settle(errorOf('timeout', `no ${reader ? 'part' : 'reply'} in ${timeoutMs} ms`))));
+      this.#pending.set(id, (incoming) => {
+        const { header, size, read } = incoming, ownLimit = sizeLimitOf(header, maxBytes);
+        const { type, code, message, limit, seq } = header;
+        if (reader || type === 'part' || type === 'end' || (type === 'error' && seq)) {
+          resolve(reader ??= new PartReader(link, { id, maxBytes, signal, timers, settle, errorOf,
+                                                    now, updateTimeout: restartTimer }));
+          if (type === 'part') reader.add(incoming);
+          else reader.end(seq ?? 0, type === 'end' ? null : errorOf(code, message));
+        } else if (type === 'error')
           settle(code === 'too-large' ? tooLargeError(peerId, payload.size, limit, payload.json)
             : errorOf(code, message));
         else if (size > ownLimit) settle(tooLargeError(peerId, size, ownLimit, header.json));
@@ -87,10 +149,12 @@ export class Requests {
           settle(channel.closeReason ?? (['too-large', 'unavailable'].includes(error.code) ? error
             : errorOf('failed', error.message))));
       });
-      const forgetSignal = onAbort(signal, () => settle(abortedError()));
+      const forgetSignals = [signal, leaving].map((one) =>
+        onAbort(one, () => settle(abortedError())));
       const closers = this.#closersOf(channel).add(onClose);
       restartTimer();
-      const cancel = link.send({ type: 'request', id }, payload, ({ bytes }) => {
+      const header = { type: 'request', id, window: WINDOW_BYTES };
+      const cancel = link.send(header, payload, ({ bytes }) => {
         restartTimer();
         reportProgress(options, payload, bytes);
       }, (error) => ['too-large', 'invalid'].includes(error.code ?? '') && settle(error));
@@ -112,7 +176,8 @@ export class Requests {
     if (this.#load.receive(incoming.header)) return;
     if (type === 'request') this.#link.budget.guard(() => this.#served.receive(incoming));
     else if (type === 'cancel') this.#served.cancel(id);
-    else if (type === 'reply' || type === 'error') {
+    else if (type === 'more') this.#served.credit(id, incoming.header.bytes ?? 0);
+    else if (['reply', 'error', 'part', 'end'].includes(type)) {
       const respond = this.#pending.get(id);
       if (respond) respond(incoming);
       else if (incoming.isLarge) this.#link.respond({ type: 'cancel', id });

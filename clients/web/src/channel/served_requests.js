@@ -2,9 +2,14 @@
 /* served_requests.js - takes the other side's requests of one call from arrival to reply
  *
  * docs/reference/requests.md, "Handling requests", has the rules. */
+import { isBlob } from '../base/encoding.js';
 import { NamedTimers, onAbort } from '../base/timers.js';
 import { ERROR_MAX_CHARS } from './frames.js';
-import { encodePayload } from './payload.js';
+import { PartJoiner } from './part_joiner.js';
+import { PartSender } from './part_sender.js';
+import { readSource, sourceOf } from './part_source.js';
+import { decodeJson, encodePayload } from './payload.js';
+import { MAX_BYTES } from './transfer_receiver.js';
 
 /* A large request must grow by PROGRESS_BYTES within this many checks. They are counted instead of
  * the time, because a program whose event loop was blocked has seen no progress. */
@@ -12,12 +17,18 @@ const CHECK_MS = 5000;
 const STALLED_CHECKS = 6;
 const PROGRESS_BYTES = 16 << 10;
 const STALLED = { code: 'busy', message: "the request's data made no progress for 30 s" };
+/* Likewise for the reader of a stream, which reports its progress up to a second late. */
+const READER_CHECK_MS = 1000;
+const UNREAD_CHECKS = 31;
+const UNREAD = { code: 'timeout',
+                 message: 'the reply was not read for 30 s while other requests waited' };
 
 /**
  * @typedef {import('./message_link.js').Incoming} Incoming
  * @typedef {import('./message_link.js').Decode} Decode
  * @typedef {import('./request_queue.js').Entry
- *   & {id: number, cancellation?: AbortController}} Served
+ *   & {id: number, window: number | null, cancellation?: AbortController,
+ *   sender?: PartSender}} Served
  */
 
 /** The results of a request's reply(), which tells them from JSON. @type {WeakSet<object>} */
@@ -29,6 +40,11 @@ function reply(data, description) {
   replies.add(result);
   return result;
 }
+
+/** @param {any} result of a handler, or an item of its stream
+ * @returns {ReturnType<typeof reply>} */
+const replyOf = (result) =>
+  (replies.has(result) ? result : { data: result ?? null, description: undefined });
 
 /** Returns the fields of an `error` frame. @param {any} error whatever was thrown */
 function failureOf(error) {
@@ -45,6 +61,7 @@ export class ServedRequests {
   #served = new Map();
   #isClosed = false;
   #queue;
+  #clock;
   #timers;
   #link;
   #trust;
@@ -54,6 +71,7 @@ export class ServedRequests {
    * @param {import('../call/trust.js').CallTrust} trust */
   constructor({ requestQueue, timers }, link, trust) {
     this.#queue = requestQueue;
+    this.#clock = timers;
     this.#timers = new NamedTimers(timers);
     this.#link = link;
     this.#trust = trust;
@@ -66,10 +84,10 @@ export class ServedRequests {
 
   /** @param {Incoming} incoming a request */
   async receive(incoming) {
-    const { id } = incoming.header;
+    const { id, window } = incoming.header;
     if (this.#isClosed || this.#served.has(id)) return;
     /** @type {Served} */
-    const served = { id, caller: this.#link, size: incoming.size,
+    const served = { id, window, caller: this.#link, size: incoming.size,
                      refuse: (refusal) => this.#end(served, refusal) };
     const refusal = this.#queue.admit(served, incoming);
     if (refusal) {
@@ -121,15 +139,53 @@ export class ServedRequests {
       request = { ...decode(), peerId, isVerified, signal, reply };
       /* During a needless `await`, the next request could overwrite the result. */
       const value = /** @type {any} */ (handler(request));
-      const result = (typeof value?.then === 'function' ? await value : value) ?? null;
-      const { data, description } = replies.has(/** @type {object} */ (result))
-        ? /** @type {ReturnType<typeof reply>} */ (result) : reply(result);
-      if (!signal.aborted) this.#reply(served, encodePayload(data, description), signal);
+      const { data, description } =
+        replyOf(typeof value?.then === 'function' ? await value : value);
+      const source = sourceOf(data);
+      if (source) await this.#stream(served, source, description, signal);
+      else if (!signal.aborted) this.#reply(served, encodePayload(data, description), signal);
     } catch (error) {
       if (request && !signal.aborted)
         console.error(`aurora: a request of ${peerId} has failed:`, error);
       this.#forget(served, failureOf(error));
     }
+  }
+
+  /** @param {Served} served @param {import('./part_source.js').Source} source
+   * @param {unknown} shared the description for the first part @param {AbortSignal} signal */
+  async #stream(served, source, shared, signal) {
+    /** @param {(payload: import('./payload.js').Payload) => Promise<void>} consume */
+    const read = (consume) => readSource(source, (item) => {
+      const { data, description } = replyOf(item);
+      const payload = encodePayload(data, description ?? shared);
+      shared = undefined;
+      return consume(payload);
+    }, signal, this.#clock);
+    const { id, window } = served;
+    if (!window) { /* the caller's library is 1.11.0, which reads no parts */
+      const joiner = new PartJoiner(MAX_BYTES, (text) => new RangeError(text));
+      await read(async ({ source: bytes, json, size, description }) => {
+        const buffer = !isBlob(bytes) ? bytes.buffer
+          : size <= MAX_BYTES && await bytes.arrayBuffer(); /* the joiner refuses more */
+        joiner.add({ data: json ? decodeJson(/** @type {ArrayBuffer} */ (buffer)) : buffer,
+                     description, json, size });
+      });
+      if (signal.aborted) return;
+      const { data, description } = joiner.finish();
+      this.#reply(served, encodePayload(data, description), signal);
+      return;
+    }
+    const sender = served.sender = new PartSender(this.#link, id, window, signal);
+    const check = () => {
+      if (sender.checkReader() > UNREAD_CHECKS && this.#queue.isWantedWithin(READER_CHECK_MS))
+        this.#end(served, UNREAD);
+      else this.#timers.set(sender, READER_CHECK_MS, check);
+    };
+    check();
+    await read((payload) => sender.send(payload)).finally(() => this.#timers.clear(sender));
+    if (signal.aborted) return;
+    this.#link.respond({ type: 'end', id, seq: sender.seq });
+    this.#forget(served);
   }
 
   /** @param {Served} served @param {import('./payload.js').Payload} payload
@@ -146,7 +202,8 @@ export class ServedRequests {
     if (!this.#isUnfinished(served)) return;
     this.#served.delete(served.id);
     served.hasFailed ||= Boolean(refusal);
-    if (refusal) this.#link.respond({ type: 'error', id: served.id, ...refusal });
+    const seq = served.sender?.seq;
+    if (refusal) this.#link.respond({ type: 'error', id: served.id, seq, ...refusal });
   }
 
   /** Ends a request early. @param {Served} served
@@ -155,6 +212,11 @@ export class ServedRequests {
     this.#queue.remove(served);
     this.#forget(served, refusal);
     served.cancellation?.abort();
+  }
+
+  /** The caller has read this much of a stream. @param {number} id @param {number} bytes */
+  credit(id, bytes) {
+    this.#served.get(id)?.sender?.credit(bytes);
   }
 
   /** @param {number} id */

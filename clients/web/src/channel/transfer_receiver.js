@@ -7,7 +7,7 @@ import { abortedError, cancelledError, checkOptions, closedError, reportProgress
          tooLargeError } from './transfer_protocol.js';
 
 /* The default limit. The other side chooses the size, and a transfer is held in memory. */
-const MAX_BYTES = 256 << 20;
+export const MAX_BYTES = 256 << 20;
 /* Only a sender that keeps offering, and reads no response, can fill the send buffer this far. */
 const BUFFER_MAX_BYTES = 64 << 10;
 /* A transfer's memory grows by this factor, so only a 15th of its data is copied again. */

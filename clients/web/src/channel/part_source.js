@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+/* part_source.js - recognizes a handler's result as a stream, and reads it until it is cancelled */
+import { onAbort } from '../base/timers.js';
+
+/* A producer that never waits would otherwise hold up heartbeats, cancellations and its parts. */
+const TURN_MS = 10;
+
+/** @typedef {{next: () => any, close: () => unknown}} Source */
+
+/** Returns nothing for a plain reply, which strings, bytes and arrays are although they are
+ * iterable. @param {any} value @returns {Source | undefined} */
+export function sourceOf(value) {
+  /* Unlike its iterator, which Safari lacks, a stream's reader can cancel while it waits. */
+  if (typeof value?.getReader === 'function') {
+    const reader = value.getReader();
+    return { next: () => reader.read(), close: () => reader.cancel() };
+  }
+  const iterator = value?.[Symbol.asyncIterator]?.() ?? (typeof value?.next === 'function' && value);
+  if (!iterator) return undefined;
+  return {
+    next: () => iterator.next(),
+    close() {
+      if (value.pipe) value.destroy?.(); /* the iterator of a Node.js stream would wait for data */
+      return iterator.return?.();
+    },
+  };
+}
+
+/** Passes each item to `consume`, and asks for the next one only after that has finished. Unless
+ * the source ends or fails by itself, this closes it, and waits until it has cleaned up.
+ * @param {Source} source @param {(item: unknown) => Promise<void>} consume
+ * @param {AbortSignal} signal @param {typeof import('../base/timers.js').systemTimers} timers */
+export async function readSource(source, consume, signal, { now, defer }) {
+  let interrupt = () => {}, turnAt = now(), isDone = false;
+  const forgetSignal = onAbort(signal, () => interrupt());
+  try {
+    while (!signal.aborted) {
+      /* Promise.race() with one lasting promise would keep every item in memory. */
+      const step = await new Promise((resolve, reject) => {
+        interrupt = () => resolve(null);
+        Promise.resolve(source.next()).then(resolve, reject);
+      });
+      if (signal.aborted || (isDone = step.done)) return;
+      await consume(step.value);
+      if (now() - turnAt <= TURN_MS) continue;
+      await new Promise((resolve) => defer(() => resolve(null)));
+      turnAt = now();
+    }
+  } finally {
+    forgetSignal();
+    try {
+      if (!isDone) await source.close();
+    } catch { /* the request already has an error, or nobody waits for it */ }
+  }
+}
