@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { askLoad } from '../../../clients/web/src/channel/load.js';
-import { SEED, bytesOf, createScene, frameOf, logged, rawChannel, request }
+import { SEED, bytesOf, createScene, frameOf, logged, rawChannel, readParts, request }
   from '../rtc/request_scene.mjs';
 import { GROUP, RoomWorld } from '../rtc/room_world.mjs';
 
@@ -138,4 +138,54 @@ test('any limit in a refusal fails only that transfer', async () => {
     assert.deepEqual(logged, []);
     assert.equal(await result, 'too-large');
   }
+});
+
+const SEQS = ['0', '1', '2', '3', '4', '5'];
+const STREAM_HEADER = {
+  type: quoted('part', 'part', 'part', 'part', 'end', 'error', 'reply', 'request', 'more', 'more'),
+  id: IDS, seq: SEQS, json: ['true', 'false'], size: ['null', 'null', '0', '2', '100'],
+  window: ['1', '5000', '0'], bytes: ['0', '1', '5000', '9007199254740991'], description: ODD,
+};
+
+test(`both ends survive malformed parts and credit (${HISTORIES} seeds from ${SEED})`, async () => {
+  let partCount = 0, streamCount = 0;
+  for (let seed = SEED; seed < SEED + HISTORIES; seed++) {
+    const { world, anna, ben, advance, handle, worker } = await createScene(seed);
+    const served = anna.twin, results = [];
+    let openCount = 0;
+    anna.owner.page.post = () => {}; /* the attacker's own library stays out of it */
+    const raws = ['small', 'parts'].map((label) => rawChannel(anna, label));
+    handle(async function* generate({ data }) {
+      streamCount++;
+      openCount++;
+      try {
+        for (let count = 0; count < 50; count++)
+          yield data === 'honest' ? 'a'
+            : await worker.page.respond(10, world.pick([1, bytesOf(LARGE)]));
+      } finally {
+        openCount--;
+      }
+    }, { concurrency: 2 });
+    for (let step = 0; step < STEPS; step++) {
+      const options = { timeout: 5000, maxBytes: 1000 }, firstId = 4 * Math.floor(step / 10);
+      if (step % 10 === 0)
+        for (let count = 0; count < 2; count++)
+          results.push(readParts(served.parts(1, options)), request(served, 1, options));
+      await advance(world.pick([0, 100]));
+      const shape = { ...STREAM_HEADER, id: IDS.map((id) => `${firstId + Number(id)}`) };
+      for (let count = 0; count < 5; count++)
+        world.pick(raws).send(frameOf(generate(world, shape), world.pick(['', '1', '"a"', '{'])));
+    }
+    for (const raw of raws) raw.close();
+    served.connection.close();
+    const honest = request(ben, 'honest');
+    await advance(20000);
+    const isOrderly = ({ isDone, reply, error }) =>
+      isDone || reply || ['failed', 'timeout', 'unavailable', 'too-large'].includes(error?.code);
+    const faults = results.filter((one) => !isOrderly(one));
+    assert.deepEqual([honest.reply?.data, openCount, faults, logged],
+                     ['a'.repeat(50), 0, [], []], `SEED=${seed}`);
+    partCount += results.flatMap(({ parts = [] }) => parts).length;
+  }
+  assert(partCount > 0 && streamCount > HISTORIES, 'the frames have reached no stream');
 });

@@ -228,6 +228,7 @@ export class MessageLink {
     try {
       const isToken = frame.length <= TOKEN_MAX_BYTES && this.isWritable(false)
         && Number(this.#channel?.bufferedAmount) <= TOKENS_BUFFER_BYTES;
+      if (!isToken && this.partWaiters.size > 0) return false; /* or it could starve them */
       const channel = isToken ? this.#channel
         : this.#partChannel ??= this.#watchBuffer(this.#open('parts'));
       if (channel?.readyState !== 'open' || channel.bufferedAmount > BUFFER_MAX_BYTES) return false;

@@ -136,12 +136,14 @@ export class Requests {
       this.#pending.set(id, (incoming) => {
         const { header, size, read } = incoming, ownLimit = sizeLimitOf(header, maxBytes);
         const { type, code, message, limit, seq } = header;
-        if (reader || type === 'part' || type === 'end' || (type === 'error' && seq)) {
-          resolve(reader ??= new PartReader(link, { id, maxBytes, signal, timers, settle, errorOf,
-                                                    now, updateTimeout: restartTimer }));
-          if (type === 'part') reader.add(incoming);
-          else reader.end(seq ?? 0, type === 'end' ? null : errorOf(code, message));
-        } else if (type === 'error')
+        if (!reader && (type === 'part' || type === 'end' || (type === 'error' && seq))) {
+          resolve(reader = new PartReader(link, { id, maxBytes, signal, timers, settle, errorOf,
+                                                  now, updateTimeout: restartTimer }));
+          restartTimer();
+        }
+        if (type === 'part') reader?.add(incoming);
+        else if (reader) reader.end(seq ?? 0, type === 'end' ? null : errorOf(code, message));
+        else if (type === 'error')
           settle(code === 'too-large' ? tooLargeError(peerId, payload.size, limit, payload.json)
             : errorOf(code, message));
         else if (size > ownLimit) settle(tooLargeError(peerId, size, ownLimit, header.json));
