@@ -16,6 +16,7 @@ WEB = "clients/web/"
 ENTRIES = {"aurora.js", "aurora_room.js", "aurora_wasm_client.js", "ice.js"}
 # The folders of src/ that each one may import. The files directly in src/ may import all of them.
 MAY_IMPORT = {
+    "pool": {"channel", "base"},
     "room": {"call", "channel", "base"},
     "call": {"channel", "base"},
     "channel": {"base"},
@@ -29,6 +30,7 @@ MAY_IMPORT = {
 PYTHON = "clients/python/aurora_p2p/"
 # The same for Python, where a call may also be a TCP connection to a registered peer.
 PYTHON_MAY_IMPORT = {
+    "pool": {"call", "channel", "messaging", "registry", "transport", "base"},
     "room": {"call", "channel", "messaging", "registry", "transport", "base"},
     "call": {"channel", "messaging", "registry", "transport", "base"},
     "channel": {"registry", "base"},

@@ -66,13 +66,13 @@ export type AuroraErrorCode =
   | 'wrong-password'
   /** Rooms need WebCrypto, which a page has only with https:, or on localhost. */
   | 'insecure-context'
-  /** For jobs: no peer matches. */
+  /** For jobs: no peer matches. For pools: no worker is available, and the message says why. */
   | 'nobody'
   /** For jobs: all matching peers were busy until the timeout. The job was not started. For
    * requests: the handler's queue is full. */
   | 'busy'
-  /** For jobs: no answer was received, and the job may have run. For rooms: a member has not
-   * confirmed the message, and may have it. */
+  /** For jobs and pools: no answer was received, and the work may have run. For rooms: a member
+   * has not confirmed the message, and may have it. */
   | 'lost'
   /** The other side of the channel has no request handler. */
   | 'no-handler'
@@ -528,6 +528,31 @@ export interface TransferMethods {
   parts(data: unknown, options?: RequestOptions): AsyncGenerator<Reply, void, undefined>;
 }
 
+/** Sends each request to the worker that would finish it first. */
+export interface Pool {
+  /**
+   * Like a channel's request(). A request that was refused, or never sent, moves to another worker.
+   * Also throws `nobody` if no worker is available, and `lost` if its worker may have run it.
+   */
+  request(data: unknown, options?: PoolRequestOptions): Promise<PoolReply>;
+  /** Like a channel's parts(). A request is never repeated after a part was delivered. */
+  parts(data: unknown, options?: PoolRequestOptions): AsyncGenerator<PoolReply, void, undefined>;
+  /** Cancels the unfinished requests, and closes the pool's calls. Closing the client does too. */
+  close(): void;
+}
+
+export interface PoolRequestOptions extends RequestOptions {
+  /** Lets a request run up to three times, if its workers are lost. Default false. */
+  repeat?: boolean;
+  /** How many milliseconds to wait for a worker. Default 30,000, or a lower `timeout`. */
+  wait?: number;
+}
+
+export interface PoolReply extends Reply {
+  /** The worker that has replied. */
+  peerId: string;
+}
+
 export interface RequestOptions {
   /** Up to 16 KiB of JSON about the data, such as a tensor's shape. */
   description?: unknown;
@@ -963,6 +988,12 @@ export class DiscoveryClient extends Emitter<ClientEvents> {
          options?: { jobs?: number }): Promise<void>;
   /** Opens a direct WebRTC data channel to another peer. */
   connect(peerId: string, options?: ConnectOptions): Promise<PeerChannel>;
+  /**
+   * Returns a pool of the workers that match an archetype or a filter, or that have these IDs. A
+   * worker needs an identity, and must have reported itself healthy unless its ID is given.
+   */
+  pool(wanted: string | string[] | { ids: string[] }
+    | Pick<DiscoverFilter, 'archetypes' | 'metadata' | 'exclude'> & { health?: 'healthy' }): Pool;
   /**
    * Sets the function that handles the requests on this client's calls, and accepts incoming calls.
    * Others can call once startHeartbeat() has registered the peer.

@@ -4,7 +4,7 @@ import { noWebRtcError } from './base/error.js';
 import { Emitter } from './base/events.js';
 import { refuseOptions } from './base/options.js';
 import { whenPageIsCached } from './base/page_lifecycle.js';
-import { whenOnline, within } from './base/timers.js';
+import { systemTimers, whenOnline, within } from './base/timers.js';
 import { ClientCalls, checkCallOptions } from './call/client_calls.js';
 import { drainTimeoutOf } from './channel/drain.js';
 import { createNodes } from './client_nodes.js';
@@ -14,6 +14,7 @@ import { Messages } from './messaging/messages.js';
 import { Subscriptions } from './messaging/subscriptions.js';
 import { identitySeedOf } from './nodejs/key_files.js';
 import { openConnection } from './nodejs/webrtc_adapter.js';
+import { Pool } from './pool/pool.js';
 import { Description, FIELDS, checkOptionNames, initialFields } from './registry/description.js';
 import { Discovery } from './registry/discovery.js';
 import { Registration } from './registry/registration.js';
@@ -69,6 +70,8 @@ export class DiscoveryClient extends Emitter {
   /** @type {ClientCalls} */
   #calls;
   #rooms;
+  /** @type {Set<Pool>} */
+  #pools = new Set();
   #removeNetworkHook;
   #removePageHook;
 
@@ -391,6 +394,25 @@ export class DiscoveryClient extends Emitter {
     this.#calls.handleRequests(handler, options);
   }
 
+  /** @param {Parameters<PublishedClient['pool']>[0]} wanted
+   * @param {unknown} [options] internal: refused @returns {import('../aurora.js').Pool} */
+  pool(wanted, options) {
+    refuseOptions('pool', options);
+    /** @type {Pool} */
+    const pool = new Pool({
+      timers: systemTimers,
+      connect: (peerId, terms) => this.connect(peerId, terms),
+      get: (path, terms) => this.get(path, terms),
+      send: (peerId, data) => this.send(peerId, data),
+      ownId: () => this.peerId,
+      onClose: () => this.#pools.delete(pool),
+    }, wanted);
+    if (!this.#calls.hasWebRtc) throw noWebRtcError();
+    this.#pools.add(pool);
+    if (this.#closing.signal.aborted) pool.close();
+    return pool;
+  }
+
   /** @param {string} name @param {import('../aurora.js').RoomOptions} [options] */
   async joinRoom(name, options) {
     if (!this.#calls.hasWebRtc) throw noWebRtcError();
@@ -427,6 +449,7 @@ export class DiscoveryClient extends Emitter {
   async #shutDown(keepsPeer) {
     if (this.#worker.isActive) await this.#worker.finish();
     this.#removeNetworkHook();
+    for (const pool of this.#pools) pool.close();
     const callsEnded = Promise.all([this.#calls.close(), this.#rooms.close()])
       .then(this.#removePageHook);
     for (const opening of this.#rooms.openings) await opening;

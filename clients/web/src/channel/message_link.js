@@ -299,10 +299,10 @@ export class MessageLink {
 
   /** @param {Header} header @param {Payload} payload @param {(error?: Error) => void} onEnd
    * @param {import('./transfer_protocol.js').OnProgress} [onProgress] */
-  #transfer(header, { source, description, json }, onEnd, onProgress) {
+  #transfer(header, { source, description, json, onSent }, onEnd, onProgress) {
     const transfer = new AbortController();
     this.#sender.send(source, { description, onProgress, signal: transfer.signal },
-                      { ...header, json }).then(() => onEnd(), onEnd);
+                      { ...header, json }, onSent).then(() => onEnd(), onEnd);
     return () => transfer.abort();
   }
 

@@ -14,10 +14,20 @@ export const SMALL_MAX_BYTES = 32 << 10;
  * @property {unknown} description
  * @property {Uint8Array | Blob} source the data as it was at the call
  * @property {Uint8Array} [small] the same bytes, if they fit into a frame
+ * @property {() => void} [onSent] called when the last byte of large data goes to the channel
  */
+
+/** Data that is copied now, and can be sent later, several times. */
+export class EncodedData {
+  /** @param {unknown} data @param {unknown} description */
+  constructor(data, description) {
+    this.payload = encodePayload(data, description);
+  }
+}
 
 /** @param {unknown} data @param {unknown} description @returns {Payload} */
 export function encodePayload(data, description) {
+  if (data instanceof EncodedData) return data.payload;
   const json = !(isBuffer(data) || isBlob(data));
   const source = json ? encodeText(encodeJson('data', data)) : copyBytes(data);
   const size = isBlob(source) ? source.size : source.length;

@@ -27,6 +27,7 @@ const DESCRIPTION_MAX_BYTES = 16 << 10;
  * @property {(start: number, length: number) => Promise<any>} read returns a Uint8Array
  * @property {import('../../aurora.js').SendBytesOptions} options
  * @property {(error: Error | null) => void} settle
+ * @property {() => void} [onSent] from now on, the receiver may have all the data
  */
 
 /** @param {Uint8Array | Blob} data @returns {{size: number, read: Transfer['read']}} */
@@ -76,8 +77,9 @@ export class Sender {
   }
 
   /** @param {Uint8Array | Blob} data must not change @param {Transfer['options']} options
-   * @param {object} [header] for a message link @returns {Promise<void>} */
-  send(data, options, header) {
+   * @param {object} [header] for a message link @param {() => void} [onSent]
+   * @returns {Promise<void>} */
+  send(data, options, header, onSent) {
     return new Promise((resolve, reject) => {
       checkOptions(options, 'description');
       const { size, read } = sourceOf(data), description = copyDescription(options.description);
@@ -86,7 +88,7 @@ export class Sender {
       /** @type {Transfer} */
       const transfer = {
         state: 'queued', offer: { type: 'offer', id: ++this.#lastId, size, description, header },
-        read, options,
+        read, options, onSent,
         settle: (error) => {
           forgetSignal();
           return error ? reject(error) : resolve();
@@ -95,6 +97,7 @@ export class Sender {
       const forgetSignal =
         onAbort(options.signal, () => this.#cancel(transfer, abortedError(this.#peerId)));
       this.#transfers.push(transfer);
+      if (size === 0) onSent?.();
       this.#offerNext();
     });
   }
@@ -154,7 +157,9 @@ export class Sender {
           channel.send(part);
           block = block.subarray(part.length);
           sentBytes += part.length;
-          if (sentBytes === offer.size) transfer.state = 'sent';
+          if (sentBytes < offer.size) continue;
+          transfer.state = 'sent';
+          transfer.onSent?.();
         }
       }
     } catch (error) { /* a file has changed, or the channel fails before its `close` event */
