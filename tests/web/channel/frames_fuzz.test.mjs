@@ -161,7 +161,7 @@ test(`both ends survive malformed parts and credit (${HISTORIES} seeds from ${SE
       try {
         for (let count = 0; count < 50; count++)
           yield data === 'honest' ? 'a'
-            : await worker.page.respond(10, world.pick([1, bytesOf(LARGE)]));
+            : await worker.page.respond(10, bytesOf(world.pick([1, LARGE])));
       } finally {
         openCount--;
       }
