@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
+import { askLoad } from '../../../clients/web/src/channel/load.js';
 import { links } from '../../../clients/web/src/channel/message_link.js';
 import { PartJoiner } from '../../../clients/web/src/channel/part_joiner.js';
 import { readSource, sourceOf } from '../../../clients/web/src/channel/part_source.js';
@@ -237,12 +238,15 @@ testScene('a paused reader gives way after 30 s', async (scene) => {
 });
 
 testScene('a paused reader also gives way if there is no queue to wait in', async (scene) => {
-  const state = serveEndless(scene, bytesOf(MIB), { queue: 0 });
-  await pausedReader(scene);
-  await scene.advance(60000);
-  const other = request(scene.ben, 'plain');
-  await scene.advance(2000);
-  assert.deepEqual([other.error.code, state.isClosed], ['busy', true]);
+  for (const ask of [() => request(scene.ben, 'plain'), () => askLoad(scene.ben)]) {
+    const state = serveEndless(scene, bytesOf(MIB), { queue: 0 });
+    await pausedReader(scene);
+    await scene.advance(60000);
+    assert.equal(state.isClosed, false);
+    ask();
+    await scene.advance(2000);
+    assert.equal(state.isClosed, true);
+  }
 });
 
 testScene('a slow reader, and that of a slow handler, keep their places', async (scene) => {

@@ -180,6 +180,7 @@ export class RequestQueue {
     else if (this.isUnhealthy()) refusal = 'unhealthy';
     else if (this.#placeCount >= this.placesMax && !this.#victimOf(own, 'places', 1))
       refusal = 'busy';
+    if (refusal === 'busy') this.#refusedAt = now; /* a pool then sends no request */
     return { refusal, concurrency: this.#concurrency, held: this.#placeCount, own: own.places,
              ahead, durationMs, failures };
   }

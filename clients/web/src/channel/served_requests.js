@@ -177,7 +177,7 @@ export class ServedRequests {
     }
     const sender = served.sender = new PartSender(this.#link, id, window, signal);
     const check = () => {
-      if (sender.checkReader() > UNREAD_CHECKS && this.#queue.isWantedWithin(READER_CHECK_MS))
+      if (sender.checkReader() > UNREAD_CHECKS && this.#queue.isWantedWithin(2 * READER_CHECK_MS))
         this.#end(served, UNREAD);
       else this.#timers.set(sender, READER_CHECK_MS, check);
     };
