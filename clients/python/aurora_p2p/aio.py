@@ -21,7 +21,7 @@ from .base.at_call import copies
 from .base.encoding import Snapshot
 from .base.errors import AuroraArgumentError, AuroraError, AuroraRefused, AuroraStopped, log
 from .base.handlers import GeneratorRefused, check_handler, complete_async
-from .base.loop import aside, awaited, closed_on_error, like, part_of
+from .base.loop import aside, awaited, closed_on_error, like, part_of, spawn
 from .base.loop_watch import LoopWatch
 from .base.weak import weakly
 from .call.admission import Admission, Admit
@@ -94,6 +94,7 @@ class AsyncAuroraP2PClient(Hearer):
         self._loop_watch = LoopWatch()
         self._handler = RequestHandler()
         self._handler.is_unhealthy = self.sync._registration.reports_unhealthy
+        self._drain_reports: set[asyncio.Task[None]] = set()
         self._has_warned_of_token = False
         self._is_ending = False
 
@@ -401,15 +402,16 @@ class AsyncAuroraP2PClient(Hearer):
         Call close() afterwards."""
         if timeout != math.inf:
             seconds("timeout", timeout)
-        reporting = asyncio.ensure_future(self._report_draining(min(timeout, DRAIN_REPORT_S)))
-        await drain_handler(self._handler, timeout)
-        await reporting
+        handlers = [self._handler, *(self._rooms.request_handlers if self._rooms else ())]
+        reporting = spawn(self._report_draining(), self._drain_reports)
+        await asyncio.gather(asyncio.wait({reporting}, timeout=min(timeout, DRAIN_REPORT_S)),
+                             *(drain_handler(one, timeout) for one in handlers))
 
-    async def _report_draining(self, timeout: float) -> None:
-        # A program that never reports its health would stay unhealthy after a restart.
+    async def _report_draining(self) -> None:
+        # Only a peer that has reported its health is known to have the right to do so.
         if self.sync._registration.reports.get("health", {}).get("health") == "healthy":
-            with contextlib.suppress(AuroraError, asyncio.TimeoutError):
-                await asyncio.wait_for(self.set_health("unhealthy", "draining"), timeout)
+            with contextlib.suppress(AuroraError):
+                await self.set_health("unhealthy", "draining")
 
     async def stop(self) -> None:
         """See AuroraP2PClient.stop()."""

@@ -395,6 +395,10 @@ class AuroraP2PClient(Asker, Messenger, Linker):
         """Raises AuroraError, because only AsyncAuroraP2PClient has WebRTC."""
         raise AuroraError("handle_requests: WebRTC needs the asyncio client, AsyncAuroraP2PClient")
 
+    def drain(self, timeout: float = 30.0) -> None:
+        """Raises AuroraError, because only AsyncAuroraP2PClient has WebRTC."""
+        raise AuroraError("drain: WebRTC needs the asyncio client, AsyncAuroraP2PClient")
+
     # --- Events: callbacks and iterators ---
 
     def _hears(self, event: str) -> None:

@@ -4,9 +4,9 @@ import { noWebRtcError } from './base/error.js';
 import { Emitter } from './base/events.js';
 import { refuseOptions } from './base/options.js';
 import { whenPageIsCached } from './base/page_lifecycle.js';
-import { systemTimers, whenOnline, within } from './base/timers.js';
+import { systemTimers, systemTimers, whenOnline, within } from './base/timers.js';
 import { ClientCalls, checkCallOptions } from './call/client_calls.js';
-import { drainTimeoutOf } from './channel/drain.js';
+import { drainQueue, drainTimeoutOf } from './channel/drain.js';
 import { createNodes } from './client_nodes.js';
 import { JobRequester } from './jobs/requester.js';
 import { JobWorker } from './jobs/worker.js';
@@ -423,8 +423,10 @@ export class DiscoveryClient extends Emitter {
 
   /** @param {{timeout?: number}} [options] */
   async drain(options = {}) {
-    const timeoutMs = drainTimeoutOf(options), drained = this.#calls.drain(timeoutMs);
-    /* A program that never reports its health would stay unhealthy after a restart. */
+    const timeoutMs = drainTimeoutOf(options);
+    const drained = Promise.all([this.#calls.requestQueue, ...this.#rooms.requestQueues]
+      .map((queue) => drainQueue(queue, systemTimers, timeoutMs)));
+    /* Only a peer that has reported its health is known to have the right to do so. */
     if (this.#description.reports.health.health === 'healthy')
       await within(Math.min(timeoutMs, DRAIN_REPORT_MS), this.setHealth('unhealthy', 'draining'));
     await drained;

@@ -60,7 +60,8 @@ testScene('a stalled handler looks ever slower', async ({ anna, advance, echoAft
   assert.ok((await loadOf(anna)).durationMs > 9000);
 });
 
-testScene('a flood of questions leaves one answer waiting', async ({ anna, echoAfter, advance }) => {
+testScene('a flood of questions leaves one answer waiting', async (scene) => {
+  const { anna, echoAfter, advance } = scene;
   echoAfter(1);
   const raw = rawChannel(anna, 'small');
   await advance(100);
@@ -72,11 +73,20 @@ testScene('a flood of questions leaves one answer waiting', async ({ anna, echoA
   assert.deepEqual(raw.sent.map(({ type, id }) => [type, id]), [['load-reply', 80000]]);
 });
 
-testScene('a question ends with its signal or its channel', async ({ anna, advance }) => {
+testScene('a question ends with its signal or its channel', async (scene) => {
+  const { world, anna, advance } = scene;
   await assert.rejects(askLoad(anna, AbortSignal.abort()), { code: 'aborted' });
-  anna.owner.page.post = () => {};
+  world.hosts.get('worker').sleep(5000);
   const asking = assert.rejects(askLoad(anna), { code: 'unavailable' });
   anna.finish();
   await advance(1000);
   await asking;
+});
+
+testScene("1.11.0's worker is recognised without a frame", async ({ world, advance }) => {
+  world.add('old', 'released');
+  const attempt = world.hosts.get('anna').page.connect('old');
+  await advance(3000);
+  await assert.rejects(askLoad(attempt.channel), { code: 'unsupported', message: /too old/ });
+  assert.equal(attempt.channel.owner.channels.length, 1);
 });

@@ -10,6 +10,7 @@ from typing import Any, Callable, Protocol, TYPE_CHECKING
 
 from ..base.errors import AuroraError, AuroraStopped
 from ..call.transport import Transport
+from ..channel.request_handler import RequestHandler
 from ..transport.nodes import Message
 from .room import Room
 from .room_options import RoomOptions
@@ -42,6 +43,10 @@ class Rooms:
         self._is_closed = False
         self._waiting, self._has_dropped = threading.Semaphore(WAITING_MAX), False
         self._receipt: asyncio.Future[None] = self._loop.create_future()
+
+    @property
+    def request_handlers(self) -> list[RequestHandler]:
+        return [room._calls.transport.handler for room in self._rooms]
 
     async def join(self, options: RoomOptions) -> Room:
         if self._is_closed:

@@ -5,7 +5,6 @@ import { connectionClassOf, isNode } from '../base/host.js';
 import { publicKeyOf } from '../base/identity_keys.js';
 import { whenPageIsUnloaded } from '../base/page_lifecycle.js';
 import { clearTimer, onAbort, setTimer, systemTimers } from '../base/timers.js';
-import { drainQueue } from '../channel/drain.js';
 import { Calls, admitOf, packageFaultOf, parseConnectOptions, unverifiedError } from './manager.js';
 import { inOrder, withProtection } from './protected_transport.js';
 import { reportCall } from './reports.js';
@@ -201,9 +200,8 @@ export class ClientCalls {
     this.prepare();
   }
 
-  /** @param {number} timeoutMs */
-  drain(timeoutMs) {
-    return drainQueue(this.#calls.requestQueue, systemTimers, timeoutMs);
+  get requestQueue() {
+    return this.#calls.requestQueue;
   }
 
   /** @param {string} peerId @param {object} signal is not checked yet */

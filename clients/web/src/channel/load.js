@@ -6,7 +6,7 @@ import { AuroraError } from '../base/error.js';
 import { onAbort } from '../base/timers.js';
 import { checkOpen, closedError } from './transfer_protocol.js';
 
-/* The number of a `drain` frame, which no request reaches. */
+/* The number of the drain frame, which no request reaches. */
 export const DRAIN_ID = Number.MAX_SAFE_INTEGER;
 export const DRAINING = { code: 'busy', message: 'it is draining' };
 const TOO_OLD = ': its library is too old; a worker of a pool needs Aurora 2.0.0 or later';

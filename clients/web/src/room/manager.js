@@ -148,6 +148,10 @@ export class Rooms {
     this.#client.leave(group).catch(() => {});
   }
 
+  get requestQueues() {
+    return [...this.#all].map((room) => room.requestQueue);
+  }
+
   onNetworkChange() {
     for (const room of this.#all) room.onNetworkChange();
   }

@@ -512,6 +512,11 @@ export class Room extends Emitter {
 
   /* --- Events of the client ------------------------------------------------------------------ */
 
+  /** @internal */
+  get requestQueue() {
+    return this.#calls.requestQueue;
+  }
+
   /** Calls are about to begin. @internal */
   prepare() {
     this.#calls.prepare();
