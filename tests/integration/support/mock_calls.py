@@ -49,18 +49,22 @@ async def settle(turn_count=6):
 
 
 class MockCall:
-    """`small` and `large` are the caller's channels, and `replies` carries the handler's large
-    data. `reason` is why the handler's side has ended the call."""
+    """`small` and `large` are the caller's channels, and `replies` and `parts` carry the handler's
+    large data. `reason` is why the handler's side has ended the call."""
 
     def __init__(self, handler, name="caller"):
         self.reason, self._last_number = None, 0
         self.small, self.large, self.replies = map(MockChannel, ("small", "large", "large"))
-        self.link = MessageLink(name, lambda *_, **__: self.replies, Budget(name, self.end))
+        self.parts = MockChannel("parts")
+        self.link = MessageLink(name, self._create_channel, Budget(name, self.end))
         self.link.is_supported = True
         self.requests = RequestLink(name, self.link, handler, lambda: False)
         self.requests.listen()
         self.link.accept(self.small)
         self.link.accept(self.large)
+
+    def _create_channel(self, label, **_):
+        return self.parts if label == "parts" else self.replies
 
     def join(self, messages):
         """Makes this the call of a member of the room with these RoomMessages."""

@@ -8,7 +8,7 @@ import contextlib
 import math
 import sys
 import weakref
-from typing import Any, Callable, Coroutine, TypeVar, cast
+from typing import Any, AsyncGenerator, Callable, Coroutine, TypeVar, cast
 
 from ..base.at_call import copies
 from ..base.encoding import copy_bytes
@@ -19,7 +19,9 @@ from .load import TOO_OLD, Load
 from .message_link import MessageLink
 from .payload import Payload, encode_payload
 from .request_handler import DRAINING
+from .reply_parts import ReplyParts
 from .request_link import RequestLink
+from .request_sender import RequestSender
 from .transfer_messages import OnProgress, Transfer, check_on_progress
 from .transfer_receiver import MAX_BYTES, check_max_bytes
 from .transfer_sender import copy_description
@@ -61,6 +63,13 @@ def channel_options(
         "label": label, "ordered": ordered, "maxRetransmits": max_retransmits,
         "maxPacketLifeTime": max_packet_life_time,
     }
+
+
+def _check_request_options(timeout: float, max_bytes: float, on_progress: OnProgress) -> None:
+    if timeout != math.inf:
+        seconds("timeout", timeout)
+    check_max_bytes(max_bytes)
+    check_on_progress(on_progress)
 
 
 def _backlog_bytes(raw: Any) -> int:
@@ -211,6 +220,7 @@ class Channel:
     ) -> Coroutine[Any, Any, Transfer]:
         """Sends a request to the other side's handle_requests(), and returns the reply's `data` and
         `description`. Await the result, or run it as a task; cancel that to cancel the request.
+        The parts of a streamed reply are joined: strings or bytes into one, and others in a list.
 
         data: any JSON value, or any buffer, such as bytes or a numpy array.
         description: any JSON value of up to 16 KiB, such as a tensor's shape.
@@ -223,22 +233,42 @@ class Channel:
         closes.
         """
         # A coroutine function would copy the data only when its task starts.
-        if timeout != math.inf:
-            seconds("timeout", timeout)
-        check_max_bytes(max_bytes)
-        check_on_progress(on_progress)
+        _check_request_options(timeout, max_bytes, on_progress)
         return self._request(encode_payload(data, description), timeout, max_bytes, on_progress)
 
-    async def _request(
-        self, payload: Payload, timeout: float, max_bytes: float, on_progress: OnProgress
-    ) -> Transfer:
+    async def _request(self, *request: Any) -> Transfer:
+        return await self._request_sender().send(self, *request)
+
+    def parts(
+        self, data: Any, *, description: Any = None, timeout: float = REQUEST_TIMEOUT_S,
+        max_bytes: float = MAX_BYTES, on_progress: OnProgress = None,
+    ) -> ReplyParts[Transfer]:
+        """Like request(), but `async for` gets each part of the reply as soon as it arrives. A
+        plain reply is one part. `timeout` and `max_bytes` apply to each part.
+
+        The handler waits for a slow reader. Leaving the loop, or cancelling its task, cancels the
+        request. A reply that is cut short raises AuroraLinkError after the parts that have arrived.
+        """
+        _check_request_options(timeout, max_bytes, on_progress)
+        payload = encode_payload(data, description)
+        return ReplyParts(self._parts(payload, timeout, max_bytes, on_progress))
+
+    async def _parts(self, *request: Any) -> AsyncGenerator[Transfer, None]:
+        parts = self._request_sender().parts(self, *request)
+        try:
+            async for part in parts:
+                yield part
+        finally:
+            await parts.aclose()
+
+    def _request_sender(self) -> RequestSender:
         if self._requests is not None and self._requests.load.is_peer_draining:
             raise AuroraLinkError(f"{self.peer_id}: {DRAINING}", "busy")
         if not self.is_open or self._requests is None or self._requests.is_closed:
             raise self._transfer_error()
         if not self._requests.is_supported:
             raise AuroraLinkError(f"{self.peer_id} {PEER_TOO_OLD}", "unsupported")
-        return await self._requests.sender.send(self, payload, timeout, max_bytes, on_progress)
+        return self._requests.sender
 
     async def _ask_load(self) -> Load:
         """Has no timeout, and raises "unsupported" at once if the other library is too old."""

@@ -19,6 +19,7 @@ ERROR_CODES = ("failed", "no-handler", "busy", "too-large", "drain-timeout")
 REFUSALS = (None, "no-handler", "draining", "unhealthy")
 LANE_TYPES = ("message", "piece", "discard")  # the frames that carry a room's messages
 RESPONSE_TYPES = ("progress", "done", "too-large", "dropped")  # and the responses to them
+REQUIRED_NUMBERS = {"progress": "size", "part": "seq", "end": "seq", "more": "bytes"}  # by type
 
 Header = Dict[str, Any]
 
@@ -76,7 +77,9 @@ def parse_frame(frame: str | bytes) -> tuple[Header, bytes] | None:
         return None
     if header is None:
         return None
-    is_part = header["type"] == "piece" or "size" in header
+    if header["type"] == "part":
+        header["frame_bytes"] = len(frame)
+    is_part = header["type"] in ("piece", "part") or "size" in header
     return (header, data) if is_part or len(data) <= SMALL_MAX_BYTES else None
 
 
@@ -118,20 +121,27 @@ def _header(fields: Any, described: Any) -> Header | None:
     header = {"type": kind, "id": fields["id"]}
     if header["id"] == 0 and kind != "goodbye":  # a page that unloads does not number its goodbye
         return None
-    if kind == "progress" or (kind == "message" and "size" in fields):
-        header["size"] = _number(fields.get("size"))
-        if header["size"] is None:
+    numbers = [name for one, name in REQUIRED_NUMBERS.items() if one == kind]
+    if kind in ("message", "part") and "size" in fields:
+        numbers.append("size")
+    for name in numbers:
+        header[name] = _number(fields.get(name))
+        if header[name] is None:
             return None
-    if kind in ("request", "reply", "message"):
+    if kind == "request" and _number(fields.get("window")):
+        header["window"] = fields["window"]
+    if kind in ("request", "reply", "message", "part"):
         header["json"] = fields.get("json") is True
         header["description"] = _description(described)
     elif kind == "error":
-        header["code"] = fields["code"] if fields.get("code") in ERROR_CODES else "failed"
+        codes = (*ERROR_CODES, "timeout") if "seq" in fields else ERROR_CODES  # only for a stream
+        header["code"] = fields["code"] if fields.get("code") in codes else "failed"
         header["message"] = printable(fields.get("message"), MESSAGE_MAX)
         header["limit"] = _limit(fields)
+        header["seq"] = _number(fields.get("seq")) or 0
     elif kind == "load-reply":
         header["load"] = _load(fields)
-    elif kind not in ("load", "cancel", "goodbye", *LANE_TYPES, *RESPONSE_TYPES):
+    elif kind not in ("load", "cancel", "end", "more", "goodbye", *LANE_TYPES, *RESPONSE_TYPES):
         return None
     return header
 

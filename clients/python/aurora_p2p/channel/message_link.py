@@ -13,20 +13,21 @@ import sys
 from typing import Any, Awaitable, Callable
 
 from ..base.errors import AuroraLinkError
-from ..base.loop import spawn
+from ..base.loop import Changing, spawn
 from . import aiortc_members as members
 from .budget import Budget
 from .frames import LANE_TYPES, Header, encode_frame, parse_frame
 from .payload import Payload
-from .transfer_messages import OnProgress
+from .transfer_messages import OnProgress, Turns
 from .transfer_receiver import Receiver
 from .transfer_sender import Sender
 from .unsent import Unsent
 
 PROTOCOL = "aurora-messages"
 FEATURE = "messages"
-REQUEST_TYPES = ("request", "reply", "error", "cancel", "load", "load-reply")
+REQUEST_TYPES = ("request", "reply", "error", "cancel", "load", "load-reply", "part", "end", "more")
 EARLY_MAX_BYTES = 16 * 1024 * 1024  # of frames that have overtaken the call's first channel
+URGENT_PART_MAX_BYTES = 4 * 1024  # such as a model's token, which must not wait behind a file
 
 OnMessage = Callable[[Header, bytes, bool], None]  # the last argument is true for large data
 OnFrame = Callable[[Header, bytes, bool], None]  # the last argument is true on the lane for files
@@ -45,6 +46,8 @@ class MessageLink:
         self.on_room_frame: OnFrame = lambda *_: None  # set it before listen()
         self.unsent, self._unsent_files = Unsent(budget), Unsent(budget)
         self.unsent.on_writable = self._unsent_files.on_writable = lambda: self.on_writable()
+        self._unsent_parts, self._part_turns, self._part_space = Unsent(budget), Turns(), Changing()
+        self._unsent_parts.on_writable = self._part_space.changed
         self._peer_id, self._create_channel, self.budget = peer_id, create_channel, budget
         self._early: list[tuple[str | bytes, bool]] = []  # frames that wait for listen()
         self._early_bytes = 0
@@ -152,6 +155,17 @@ class MessageLink:
         else:
             self._send_frame(encode_frame(header, data), False)
 
+    async def send_part(self, frame: bytes) -> None:
+        """Waits until a frame of a streamed reply can leave soon. Streams take turns."""
+        if len(frame) <= URGENT_PART_MAX_BYTES and self.unsent.is_idle:
+            self._send_frame(frame)
+            return
+        if not self._unsent_parts.has_channel:
+            self._unsent_parts.attach(self._create_channel("parts", protocol=PROTOCOL))
+        async with self._part_turns.take():
+            await self._part_space.until(lambda: self._unsent_parts.is_writable)
+            self._unsent_parts.add_frame(frame, False)
+
     # --- Receiving ---
 
     def accept(self, raw: Any) -> None:
@@ -159,6 +173,8 @@ class MessageLink:
         if raw.label == "small":
             if not self.unsent.has_channel:
                 self.unsent.attach(raw)
+            raw.on("message", self._receive_frame)
+        elif raw.label == "parts":
             raw.on("message", self._receive_frame)
         elif raw.label == "files":
             raw.on("message", lambda frame: self._receive_frame(frame, True))

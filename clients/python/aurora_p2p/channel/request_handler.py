@@ -12,21 +12,25 @@ import inspect
 import math
 import time
 from dataclasses import dataclass
-from typing import Any, Callable
+from typing import Any, Awaitable, Callable
 
 from ..base.errors import AuroraArgumentError, log
-from ..base.handlers import check_handler
 from ..base.loop import spawn
 from .budget import size_limit
-from .frames import parse_content
+from .frames import parse_content, parse_json
+from .part_source import PartSource, encode_reply
+from .part_writer import PartWriter
+from .parts import JoinedParts, PartError, yield_to_loop
 from .payload import Payload, encode_payload
 from .request_queue import Caller, Incoming, RequestQueue
-from .request_threads import Threads
+from .request_threads import Lease, Threads
 from .transfer_messages import Transfer
-from .transfer_receiver import check_max_bytes
+from .transfer_receiver import MAX_BYTES, check_max_bytes
 
 QUEUE = 64
 FULL = "the handler's queue is full"
+UNREAD = "the reply was not read for 30 s while other requests waited"
+CANCELLED = "the handler was cancelled"
 DRAINING = "the peer is draining"
 LATEST_WEIGHT = 0.25  # of the latest run, in the usual duration
 FAILURES_KEPT_S = 15.0
@@ -64,13 +68,14 @@ class RequestHandler:
         self._last_started_at = self._last_ended_at = 0.0
         self._failure_count = 0
         self._concurrency = 0
-        self._running_count = 0
+        self._running_count = self._refused_count = 0
         self._tasks: set[asyncio.Task[None]] = set()
         self.threads = Threads()
 
     def replace(self, function: Any, concurrency: int, queue: int, max_bytes: float) -> None:
         """Raises AuroraArgumentError."""
-        check_handler("handler", function)
+        if not callable(function):
+            raise AuroraArgumentError(f"handler: {function!r} is not callable")
         if self.is_draining:
             raise AuroraArgumentError("handler: cannot be set after drain(); use a new client")
         for name, value, least in (("concurrency", concurrency, 1), ("queue", queue, 0)):
@@ -99,6 +104,7 @@ class RequestHandler:
             incoming.caller.unfinished[incoming.header["id"]] = incoming
             return True
         else:
+            self._refused_count += 1
             incoming.send_error("busy", FULL)
         return False
 
@@ -113,6 +119,7 @@ class RequestHandler:
             refusal = "unhealthy"
         elif self.queue.displaced_by(Incoming(caller, {}, 0, False)) is None:
             refusal = "busy"
+            self._refused_count += 1  # a pool then sends no request
         if duration_s is not None and self._running_count >= self._concurrency:
             duration_s = max(duration_s, now - self._last_started_at)
         return {
@@ -171,12 +178,14 @@ class RequestHandler:
 
     async def _run(self, incoming: Incoming) -> None:
         started_at, is_coroutine = time.monotonic(), inspect.iscoroutinefunction(self.function)
+        thread = Lease(self.threads)
         try:
-            outcome = None if incoming.is_cancelled else await self._handle(incoming)
+            outcome = None if incoming.is_cancelled else await self._handle(incoming, thread)
         except Exception as error:  # such as the system's refusal to start a thread
             outcome = _failure(incoming, error)
         if not incoming.is_cancelled:
             self._note_run(started_at, isinstance(outcome, _Failure))
+        thread.end()
         incoming.is_running, incoming.task, incoming.data = False, None, b""
         self.queue.remove(incoming)
         try:
@@ -207,6 +216,9 @@ class RequestHandler:
                 ended = functools.partial(self._reply_ended, incoming, outcome)
                 incoming.task.add_done_callback(ended)
                 return
+        elif incoming.writer is not None and not incoming.is_cancelled:
+            header = {"type": "end", "id": incoming.header["id"]}
+            incoming.caller.link.reply({**header, "seq": incoming.writer.frame_count})
         self._finish(incoming)
 
     def _reply_ended(self, incoming: Incoming, reply: Payload, sending: asyncio.Task[None]) -> None:
@@ -215,7 +227,50 @@ class RequestHandler:
         reply.view.release()  # an exception's traceback would keep the memory
         self._finish(incoming)
 
-    async def _handle(self, incoming: Incoming) -> Payload | _Failure | None:
+    async def _handle(self, incoming: Incoming, thread: Lease) -> Payload | _Failure | None:
+        """Returns None for a cancelled request, and once all parts of a stream are sent."""
+        result = await self._call_function(incoming, thread)
+        if not isinstance(result, PartSource):
+            return result
+        is_loop_ending = False
+        try:
+            if incoming.is_cancelled:
+                return None
+            incoming.task = asyncio.current_task()
+            if "window" in incoming.header:
+                return await self._send_parts(incoming, result, thread)
+            return await _join_parts(incoming, result, thread)
+        except PartError as error:
+            return _Failure(str(error))
+        except asyncio.CancelledError:
+            is_loop_ending = not incoming.is_cancelled
+            return _Failure(CANCELLED)
+        finally:
+            incoming.task = None  # a cancellation must not interrupt the generator's `finally`
+            closing = result.close(thread)
+            if not (is_loop_ending and asyncio.isfuture(closing)):  # a thread may block for ever
+                await closing
+
+    async def _send_parts(self, incoming: Incoming, source: PartSource, thread: Lease) -> None:
+        refused_count = self._refused_count
+
+        def check(is_unread: bool) -> None:
+            nonlocal refused_count
+            is_wanted = refused_count != self._refused_count or self.queue.has_waiting
+            refused_count = self._refused_count
+            if is_unread and is_wanted and not incoming.is_cancelled:
+                self.cancel(incoming)
+                incoming.send_error("timeout", UNREAD)
+
+        writer = incoming.writer = PartWriter(incoming.caller.link, incoming.header, check)
+        try:
+            await _pump(incoming, source, thread, writer.write)
+        finally:
+            writer.close()
+
+    async def _call_function(
+        self, incoming: Incoming, thread: Lease
+    ) -> Payload | PartSource | _Failure | None:
         data, incoming.data = incoming.data, b""
         try:
             value, description = parse_content(incoming.header, data)
@@ -223,9 +278,10 @@ class RequestHandler:
             return _Failure(f"the request is not valid JSON: {error}")
         request = Request(value, description, incoming.caller.peer_id, incoming.is_verified)
         call = functools.partial(_call, self.function, request, incoming)
-        is_coroutine = inspect.iscoroutinefunction(self.function)
-        result = call() if is_coroutine else await self.threads.run(call)
-        if isinstance(result, (Payload, _Failure)):
+        is_async = inspect.iscoroutinefunction(self.function)
+        is_async = is_async or inspect.isasyncgenfunction(self.function)
+        result = call() if is_async else await thread.run(call)
+        if isinstance(result, (Payload, PartSource, _Failure)):
             return result
         if incoming.is_cancelled:
             if inspect.iscoroutine(result):
@@ -236,21 +292,44 @@ class RequestHandler:
             while inspect.isawaitable(result):
                 result = await result
         except asyncio.CancelledError:  # also if the handler has awaited a cancelled task
-            return _Failure("the handler was cancelled")
-        return _encode_reply(result)
+            return _Failure(CANCELLED)
+        return encode_reply(result)
+
+
+async def _pump(
+    incoming: Incoming, source: PartSource, thread: Lease,
+    write: Callable[[Payload], Awaitable[None]],
+) -> None:
+    """Tests `is_cancelled`, because a generator may swallow the cancellation of its task."""
+    while not incoming.is_cancelled:
+        started_at = time.monotonic()
+        part = await source.next(thread)
+        if part is None or incoming.is_cancelled:
+            return
+        await write(part)
+        await yield_to_loop(started_at)
+
+
+async def _join_parts(incoming: Incoming, source: PartSource, thread: Lease) -> Payload:
+    """A caller without a window cannot receive parts."""
+    joined = JoinedParts(MAX_BYTES)
+
+    async def add(part: Payload) -> None:
+        data = bytes(part.view)
+        value = parse_json(data) if part.is_json else data
+        joined.add(Transfer(value, part.description), len(data))
+
+    await _pump(incoming, source, thread, add)
+    return encode_payload(*joined.reply())
 
 
 def _call(function: Any, request: Request, incoming: Incoming) -> Any:
-    """Returns a Payload, a _Failure or an awaitable."""
+    """Returns a Payload, a PartSource, a _Failure or an awaitable."""
     try:
         result = function(request)
-        return result if inspect.isawaitable(result) else _encode_reply(result)
+        return result if inspect.isawaitable(result) else encode_reply(result)
     except BaseException as error:  # in a thread, even SystemExit would reach nobody
         return _failure(incoming, error)
-
-
-def _encode_reply(result: Any) -> Payload:
-    return encode_payload(*result) if isinstance(result, Transfer) else encode_payload(result)
 
 
 def _failure(incoming: Incoming, error: BaseException) -> _Failure:

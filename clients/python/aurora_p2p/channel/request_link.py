@@ -55,7 +55,10 @@ class RequestLink:
             incoming = self._take_arriving() if is_large else self._admit(header, len(data), False)
             if incoming is not None:
                 self._handler.enqueue(incoming, data)
-        elif kind in ("reply", "error"):
+        elif kind == "more":
+            if (incoming := self._caller.unfinished.get(header["id"])) and incoming.writer:
+                incoming.writer.add_credit(header["bytes"])
+        elif kind in ("reply", "error", "part", "end"):
             self.sender.receive(header, data)
         elif kind == "cancel":
             if incoming := self._caller.unfinished.get(header["id"]):

@@ -13,6 +13,7 @@ from typing import Any, Callable
 
 from .frames import MESSAGE_MAX, Header, printable
 from .message_link import MessageLink
+from .part_writer import PartWriter
 
 HELD_MAX_BYTES = 1024 * 1024 * 1024  # otherwise, a full queue of large requests could take 16 GiB
 BACKLOG_MAX_BYTES = 32 * 1024 * 1024  # of a paused caller's small requests, which need no place
@@ -51,8 +52,11 @@ class Incoming:
     is_running: bool = False
     is_cancelled: bool = False
     task: asyncio.Task[Any] | None = None  # its transfer or coroutine, which can be cancelled
+    writer: PartWriter | None = None  # of a streamed reply
 
     def send_error(self, code: str, message: str, **more: Any) -> None:
+        if self.writer is not None:
+            more["seq"] = self.writer.frame_count
         self.caller.link.reply({
             "type": "error", "id": self.header["id"], "code": code,
             "message": printable(message, MESSAGE_MAX), **more,
@@ -143,6 +147,11 @@ class RequestQueue:
 
         turns = waiting_of(caller) + 1
         return self.held_count - sum(max(0, waiting_of(one) - turns) for one in self.holders)
+
+    @property
+    def has_waiting(self) -> bool:
+        """True if a request would start, were the handler free."""
+        return any(not caller.is_paused for caller in self._turns)
 
     def add_complete(self, incoming: Incoming) -> None:
         incoming.caller.waiting[incoming] = None

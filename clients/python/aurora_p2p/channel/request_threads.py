@@ -19,30 +19,51 @@ T = TypeVar("T")
 
 
 class Threads:
-    """Has as many daemon threads as functions have run at once."""
+    """Has as many daemon threads as requests have needed at once."""
 
     def __init__(self) -> None:
-        self._work: queue.SimpleQueue[Any] = queue.SimpleQueue()
-        self._thread_count = self._busy_count = 0
+        self._idle: list[queue.SimpleQueue[Any]] = []  # each thread has a queue of work
+        self._kept: set[queue.SimpleQueue[Any]] = set()
 
-    async def run(self, work: Callable[[], T]) -> T:
-        """`work` must not raise an exception."""
-        if self._busy_count >= self._thread_count:
-            aside(functools.partial(_serve, self._work), "aurora-request")
-            self._thread_count += 1
-        future: asyncio.Future[T] = asyncio.get_running_loop().create_future()
-        self._work.put((work, future))
-        self._busy_count += 1
-        try:
-            return await future
-        finally:
-            self._busy_count -= 1
+    def take(self) -> queue.SimpleQueue[Any]:
+        if self._idle:
+            return self._idle.pop()
+        work: queue.SimpleQueue[Any] = queue.SimpleQueue()
+        aside(functools.partial(_serve, work), "aurora-request")
+        self._kept.add(work)
+        return work
+
+    def put_back(self, work: queue.SimpleQueue[Any]) -> None:
+        if work in self._kept:
+            self._idle.append(work)
+        else:
+            work.put(None)
 
     def release(self) -> None:
-        """Lets each thread exit once it is idle."""
-        for _ in range(self._thread_count):
-            self._work.put(None)
-        self._work, self._thread_count = queue.SimpleQueue(), 0
+        """Lets each thread exit once its request has ended."""
+        self._kept.clear()
+        while self._idle:
+            self.put_back(self._idle.pop())
+
+
+class Lease:
+    """One request's thread, which it gets at first need and keeps until end()."""
+
+    def __init__(self, threads: Threads) -> None:
+        self._threads = threads
+        self._work: queue.SimpleQueue[Any] | None = None
+
+    def run(self, work: Callable[[], T]) -> asyncio.Future[T]:
+        """`work` must not raise an exception. It runs even if the future is cancelled."""
+        if self._work is None:
+            self._work = self._threads.take()
+        future: asyncio.Future[T] = asyncio.get_running_loop().create_future()
+        self._work.put((work, future))
+        return future
+
+    def end(self) -> None:
+        if self._work is not None:
+            self._threads.put_back(self._work)
 
 
 def _settle(future: asyncio.Future[T], result: T) -> None:

@@ -12,6 +12,7 @@ from .budget import Budget
 BUFFER_MAX_BYTES = 1024 * 1024  # further frames wait here, and not in aiortc
 # aiortc has one send queue for all channels, so a room's data delays whatever is sent after it.
 LANE_BUFFER_BYTES = 64 * 1024
+IDLE_BUFFER_BYTES = 16 * 1024
 PAUSE_BYTES = 4 * 1024 * 1024
 REPLY_MIN_BYTES = 256  # about the memory that a short reply takes
 REPLIES_MAX = 65536  # of small replies, beyond those that the handler's places can cause
@@ -37,6 +38,15 @@ class Unsent:
     @property
     def has_channel(self) -> bool:
         return self._raw is not None
+
+    @property
+    def is_idle(self) -> bool:
+        """True if a frame that is added now would wait for hardly anything."""
+        raw = self._raw
+        if raw is None or self._replies or self._own:
+            return False
+        return bool(raw.readyState == "open" and raw.bufferedAmount <= IDLE_BUFFER_BYTES)
+
     @property
     def is_writable(self) -> bool:
         """True if a frame that is added now would leave soon."""

@@ -13,6 +13,7 @@ from typing import Any, AsyncGenerator, Awaitable, Callable, Iterator, Mapping, 
 
 from ..base.at_call import copies
 from ..base.errors import AuroraArgumentError, AuroraError, AuroraRefused, AuroraUnavailable, log
+from ..base.joining import join_parts
 from ..base.loop import Changing, blocking, like, now_s, wait_for, within
 from ..registry import arguments
 from ..registry.arguments import Texts
@@ -117,12 +118,7 @@ async def _whole(
     last = await within(_left_s(ends) + LATE_S, answer, lambda: f"{connection.url}: timed out")
     if not told:
         return unpacked(last)
-    parts = [said for part in [*told, last] for said in _read(question, part)]
-    if parts and all(isinstance(part, str) for part in parts):
-        return "".join(parts)
-    if parts and all(isinstance(part, bytes) for part in parts):
-        return b"".join(parts)
-    return parts
+    return join_parts([said for part in [*told, last] for said in _read(question, part)])
 
 
 class Asker(Finder):

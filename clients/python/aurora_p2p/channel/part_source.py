@@ -1,0 +1,111 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Takes the parts of a reply from whatever a handler has returned, and closes that afterwards."""
+
+from __future__ import annotations
+
+import asyncio
+import functools
+import inspect
+import io
+from collections.abc import AsyncIterable, Iterator
+from typing import Any, Awaitable, Callable
+
+from ..base.errors import log
+from .payload import Payload, encode_payload
+from .request_threads import Lease
+from .transfer_messages import Transfer
+
+FILE_PART_BYTES = 256 * 1024  # iterating over a binary file would yield lines, of any length
+CLOSING_FAILED = "closing the iterator of a reply has failed"
+
+
+def encode_reply(result: Any) -> Payload | PartSource:
+    """Takes what a handler has returned. Raises AuroraArgumentError."""
+    data, description = result if isinstance(result, Transfer) else (result, None)
+    if isinstance(data, AsyncIterable):
+        return _AsyncSource(data, description)
+    if isinstance(data, Iterator):
+        return _ThreadSource(data, description)
+    return encode_payload(data, description)
+
+
+class PartSource:
+    """The rule: a part is copied before the program's iterator continues."""
+
+    def __init__(self, stream: Any, description: Any) -> None:
+        self._stream, self._first_description = stream, description
+
+    def _encode(self, part: Any) -> Payload:
+        data, description = part if isinstance(part, Transfer) else (part, None)
+        default, self._first_description = self._first_description, None
+        return encode_payload(data, default if description is None else description)
+
+    async def next(self, thread: Lease) -> Payload | None:
+        """Returns None at the end. Raises whatever the iterator raises."""
+        raise NotImplementedError
+
+    def close(self, thread: Lease) -> Awaitable[None]:
+        """Returns an awaitable, which logs the iterator's exceptions instead of raising them."""
+        raise NotImplementedError
+
+
+class _AsyncSource(PartSource):
+    _iterator: Any = None
+
+    async def next(self, thread: Lease) -> Payload | None:
+        if self._iterator is None:
+            self._iterator = self._stream.__aiter__()
+        try:
+            return self._encode(await self._iterator.__anext__())
+        except StopAsyncIteration:
+            return None
+
+    async def close(self, thread: Lease) -> None:
+        """An iterable may own a connection, which its iterator does not close."""
+        for one in (self._iterator, self._stream if self._stream is not self._iterator else None):
+            try:
+                close = getattr(one, "aclose", None) or getattr(one, "close", None)
+                if close is not None and inspect.isawaitable(closing := close()):
+                    await closing
+            except Exception:
+                log.exception(CLOSING_FAILED)
+
+
+class _ThreadSource(PartSource):
+    """Stays on the handler's thread, as an SQLite cursor or `with torch.no_grad()` requires."""
+
+    def __init__(self, stream: Any, description: Any) -> None:
+        super().__init__(stream, description)
+        self._iterator = stream
+        if isinstance(stream, (io.BufferedIOBase, io.RawIOBase)):
+            read: Callable[[int], Any] = getattr(stream, "read1", stream.read)
+            self._iterator = iter(functools.partial(read, FILE_PART_BYTES), b"")
+
+    async def next(self, thread: Lease) -> Payload | None:
+        result = await thread.run(self._step)
+        if isinstance(result, Exception):
+            raise result
+        return result
+
+    def _step(self) -> Payload | Exception | None:
+        try:
+            return self._encode(next(self._iterator))
+        except StopIteration:
+            return None
+        except Exception as error:
+            return error
+        except BaseException as error:  # SystemExit would stop the event loop
+            failure = RuntimeError(str(error) or type(error).__name__)
+            failure.__cause__ = error
+            return failure
+
+    def close(self, thread: Lease) -> asyncio.Future[None]:
+        return thread.run(self._close)
+
+    def _close(self) -> None:
+        stream, self._stream, self._iterator = self._stream, None, None
+        try:
+            if hasattr(stream, "close"):
+                stream.close()
+        except BaseException:
+            log.exception(CLOSING_FAILED)
