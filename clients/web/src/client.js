@@ -4,7 +4,7 @@ import { noWebRtcError } from './base/error.js';
 import { Emitter } from './base/events.js';
 import { refuseOptions } from './base/options.js';
 import { whenPageIsCached } from './base/page_lifecycle.js';
-import { systemTimers, systemTimers, whenOnline, within } from './base/timers.js';
+import { systemTimers, whenOnline, within } from './base/timers.js';
 import { ClientCalls, checkCallOptions } from './call/client_calls.js';
 import { drainQueue, drainTimeoutOf } from './channel/drain.js';
 import { createNodes } from './client_nodes.js';
