@@ -525,7 +525,7 @@ export interface TransferMethods {
    * Like request(), but yields each part of a streamed reply, or a plain reply as one part. The
    * first read sends the request, and leaving the loop cancels it. `maxBytes` applies to each part.
    */
-  parts(data: unknown, options?: RequestOptions): AsyncGenerator<Reply, void, undefined>;
+  parts(data: unknown, options?: RequestOptions): AsyncIterableIterator<Reply>;
 }
 
 /** Sends each request to the worker that would finish it first. */
@@ -536,7 +536,7 @@ export interface Pool {
    */
   request(data: unknown, options?: PoolRequestOptions): Promise<PoolReply>;
   /** Like a channel's parts(). A request is never repeated after a part was delivered. */
-  parts(data: unknown, options?: PoolRequestOptions): AsyncGenerator<PoolReply, void, undefined>;
+  parts(data: unknown, options?: PoolRequestOptions): AsyncIterableIterator<PoolReply>;
   /** Cancels the unfinished requests, and closes the pool's calls. Closing the client does too. */
   close(): void;
 }

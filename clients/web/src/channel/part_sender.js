@@ -64,9 +64,10 @@ export class PartSender {
         if (block.length === 0) throw new Error('the file has become shorter');
       }
       const piece = block.subarray(0, offset > 0 ? PIECE_BYTES : SMALL_MAX_BYTES), { seq } = this;
-      /* This `await` also makes the streams of a call take turns. */
-      await this.#write(offset > 0 ? encodeFrame({ ...header, seq }, undefined, piece) : encodeFrame(
-        { ...header, seq, size: piece.length < size ? size : undefined }, payload, piece));
+      const frame = offset > 0 ? encodeFrame({ ...header, seq }, undefined, piece)
+        : encodeFrame({ ...header, seq, size: piece.length < size ? size : undefined }, payload,
+                      piece);
+      await this.#write(frame); /* this also makes the streams of a call take turns */
       block = block.subarray(piece.length);
       offset += piece.length;
     } while (offset < size && !this.#signal.aborted);

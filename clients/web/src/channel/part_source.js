@@ -15,7 +15,8 @@ export function sourceOf(value) {
     const reader = value.getReader();
     return { next: () => reader.read(), close: () => reader.cancel() };
   }
-  const iterator = value?.[Symbol.asyncIterator]?.() ?? (typeof value?.next === 'function' && value);
+  const iterator = value?.[Symbol.asyncIterator]?.()
+    ?? (typeof value?.next === 'function' && value);
   if (!iterator) return undefined;
   return {
     next: () => iterator.next(),

@@ -91,7 +91,7 @@ export class Requests {
     })();
     /* A generator's own return() would first wait for a pending read. */
     const finish = parts.return.bind(parts);
-    parts.return = (value) => {
+    parts.return = (/** @type {void} */ value) => {
       leaving.abort();
       return finish(value);
     };
