@@ -30,6 +30,7 @@ from .channel.transfer_messages import Progress, Transfer
 from .client import AuroraP2PClient
 from .jobs.working import Response
 from .messaging.receiving import AsyncReceivedMessage, ReceivedMessage
+from .pool.pool import Pool, PoolReply
 from .registry.confirmation import Confirmation
 from .registry.identity import Identity
 from .registry.peer import PeerInfo
@@ -59,6 +60,8 @@ __all__ = [
     "Identity",
     "PeerEvent",
     "PeerInfo",
+    "Pool",
+    "PoolReply",
     "Progress",
     "ReceivedMessage",
     "Request",

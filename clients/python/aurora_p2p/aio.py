@@ -39,7 +39,11 @@ from .messaging.events import Guard, Handling, Hearer, Told
 from .messaging.loops import AsyncMessageLoop, new_claim
 from .messaging.message_queue import Reader
 from .messaging.receiving import AsyncReceivedMessage
-from .registry.arguments import IdentityLike, metadata_of, seconds
+from .pool.dispatcher import Dispatcher
+from .pool.members import Members
+from .pool.pool import Pool
+from .pool.site import Site
+from .registry.arguments import IdentityLike, Texts, metadata_of, seconds
 from .registry.confirmation import Confirmation
 from .registry.life import State
 from .registry.peer import PeerInfo
@@ -47,6 +51,7 @@ from .registry.watch import Event, Watch
 from .room.room import Room
 from .room.room_options import copy_metadata, room_options
 from .room.rooms import Rooms
+from .transport.nodes import Params
 
 if TYPE_CHECKING:
     from .call.calls import Calls
@@ -90,6 +95,7 @@ class AsyncAuroraP2PClient(Hearer):
         self._busy: MutableMapping[Hashable, asyncio.Event] = weakref.WeakValueDictionary()
         self._calls: Calls | None = None
         self._rooms: Rooms | None = None
+        self._pools: weakref.WeakSet[Dispatcher] = weakref.WeakSet()
         self._unread_limit = UnreadLimit(self.sync._max_unread_bytes)
         self._loop_watch = LoopWatch()
         self._handler = RequestHandler()
@@ -215,6 +221,30 @@ class AsyncAuroraP2PClient(Hearer):
         channel = await self._calling().connect(peer_id, timeout, options, verify)
         _listen_for_requests(channel)
         return channel
+
+    def pool(
+        self, archetype: Texts = None, *, metadata: Mapping[str, Any] | None = None,
+        exclude: Texts = None, ids: Texts = None,
+    ) -> Pool:
+        """Returns a pool, whose request() and parts() go to any of its workers. It makes no call
+        before the first request, and needs aiortc.
+
+        archetype, metadata, exclude: a filter, as in choose(). A worker must also have an identity,
+            and be reported healthy, which needs a private token.
+        ids: instead of a filter, the workers' IDs, which must be keys of identities.
+        """
+        site = Site(self)
+        dispatcher = Dispatcher(site, Members(site, archetype, metadata, exclude, ids))
+        self._pools.add(dispatcher)
+        return Pool(site, dispatcher)
+
+    def _calls_for_pool(self) -> Calls:
+        if not self.sync._life.is_made:
+            raise AuroraError("pool: call register() first; the workers need your ID")
+        return self._calling()
+
+    async def _get(self, path: str, params: Params) -> dict[str, Any]:
+        return await self._run(functools.partial(self.sync._nodes.ask, "GET", path, params=params))
 
     def handle_requests(
         self, handler: Callable[[Request], Any], *, concurrency: int = 1, queue: int = QUEUE,
@@ -431,6 +461,8 @@ class AsyncAuroraP2PClient(Hearer):
                 await asyncio.wrap_future(self.sync._loop.submit(finish, is_new=False))
         except asyncio.CancelledError as error:
             fault = error  # re-raise it only after the client has shut down cleanly
+        for pool in list(self._pools):
+            pool.close()
         if self._calls is not None:
             calls = self._calls
             await asyncio.gather(*(one.close() for one in (calls, self._rooms) if one is not None))

@@ -399,6 +399,10 @@ class AuroraP2PClient(Asker, Messenger, Linker):
         """Raises AuroraError, because only AsyncAuroraP2PClient has WebRTC."""
         raise AuroraError("drain: WebRTC needs the asyncio client, AsyncAuroraP2PClient")
 
+    def pool(self, archetype: Texts = None, **more: Any) -> None:
+        """Raises AuroraError, because only AsyncAuroraP2PClient has WebRTC."""
+        raise AuroraError("pool: WebRTC needs the asyncio client, AsyncAuroraP2PClient")
+
     # --- Events: callbacks and iterators ---
 
     def _hears(self, event: str) -> None:

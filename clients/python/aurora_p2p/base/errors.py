@@ -64,6 +64,7 @@ class AuroraLinkError(AuroraError):
     For WebRTC, `code` names the cause, such as "no-path"; see docs/reference/webrtc.md. If a room's
     send() fails, `member_ids` names the recipients that have not confirmed the message. In a room's
     event "unreachable", `metadata` and `identity` are the member's, if it has introduced itself.
+    If a pool's request fails at a worker, `peer_id` names that worker.
     """
 
     def __init__(
@@ -74,6 +75,7 @@ class AuroraLinkError(AuroraError):
         self.member_ids = list(member_ids)
         self.metadata: dict[str, Any] = {}
         self.identity: str | None = None
+        self.peer_id: str | None = None
 
 
 class AuroraRefused(AuroraError):

@@ -298,6 +298,17 @@ class Call:
         sending = self._calls.try_send(self.peer_id, self.session, self.description)
         self._sending = spawn(sending, self.tasks)
 
+    @property
+    def chunk_count(self) -> int:
+        return self._streams.chunk_count
+
+    async def probe(self) -> None:
+        """Sends our latest description once, after the other peer has fallen silent. If it has
+        restarted, its reply ends this call. Raises the node's refusal if it cannot be reached."""
+        assert self.description is not None
+        self._silent_at_count = self.chunk_count
+        await self._calls.transport.send(self.peer_id, self.description)
+
     async def _repeat_first_offer(self) -> None:
         """A refusal fails the call, and so does a peer that has never been reachable. After any
         other error, the offer counts as lost."""

@@ -281,6 +281,9 @@ class Calls(Changing):
     def _find(self, peer_id: str, session: str) -> Call | None:
         return next((call for call in self._with_peer(peer_id) if call.session == session), None)
 
+    def call_of(self, channel: Channel) -> Call | None:
+        return self._find(channel.peer_id, channel._session)
+
     def _refuse(self, sender: str, session: str, reason: str) -> None:
         """Replies to an offer that gets no call. A caller whose reply is dropped offers again."""
         callers = list(self._refusals.values())

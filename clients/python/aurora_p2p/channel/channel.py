@@ -359,7 +359,10 @@ class Channel:
     def end(self) -> None:
         """Called by aiortc when the channel is closed."""
         self._unread.close()
+        self._fail_requests()
+        self._told_closed(self)
+
+    def _fail_requests(self) -> None:
         if self._requests is not None:
             self._requests.sender.fail(self)
             self._requests.load.fail(self)
-        self._told_closed(self)

@@ -126,7 +126,9 @@ class MessageLink:
             header["description"] = payload.description
             self._send_frame(encode_frame(header, payload.view), is_reply)
             return None
-        sending = self._sender.send(payload.view, payload.description, on_progress, header=header)
+        sending = self._sender.send(
+            payload.view, payload.description, on_progress, payload.on_sent, header=header
+        )
         return spawn(sending, self._tasks)
 
     def _send_frame(self, frame: bytes, is_reply: bool = False) -> None:

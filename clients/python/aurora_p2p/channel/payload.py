@@ -3,7 +3,7 @@
 
 from __future__ import annotations
 
-from typing import Any, NamedTuple
+from typing import Any, Callable, NamedTuple
 
 from ..base.encoding import copy_bytes, json_bytes
 from ..base.errors import AuroraArgumentError
@@ -19,6 +19,7 @@ class Payload(NamedTuple):
     view: memoryview
     is_json: bool
     description: Any
+    on_sent: Callable[[], None] = lambda: None  # a channel has the last byte of large data
 
     @property
     def is_large(self) -> bool:

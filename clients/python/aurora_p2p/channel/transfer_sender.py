@@ -35,6 +35,7 @@ def copy_description(description: Any) -> Any:
 @dataclass(eq=False)
 class _Outgoing:
     size: int
+    on_sent: Callable[[], None]
     id: int | None = None  # None until it is offered
     sent_bytes: int = 0
     is_accepted: bool = False
@@ -70,13 +71,14 @@ class Sender(Changing):
         self.reason_channel: Any = None  # the transfer channel, once send_reason() has used it
 
     async def send(
-        self, view: memoryview, description: Any, on_progress: OnProgress, **more: Any
+        self, view: memoryview, description: Any, on_progress: OnProgress,
+        on_sent: Callable[[], None] = lambda: None, **more: Any,
     ) -> None:
         """`more` has further fields for the offer."""
         async with self._turns.take():
             if self._is_closed or self.reason_channel is not None:
                 raise self._closed_error()
-            transfer = self._current = _Outgoing(len(view))
+            transfer = self._current = _Outgoing(len(view), on_sent)
             try:
                 await self._offer(transfer, {"description": description, **more})
                 await self._send_parts(transfer, view, lambda count: report_progress(
@@ -124,6 +126,8 @@ class Sender(Changing):
                    and raw.bufferedAmount < BUFFER_MAX_BYTES):
                 part = bytes(view[transfer.sent_bytes:transfer.sent_bytes + PART_BYTES])
                 transfer.sent_bytes += len(part)
+                if transfer.is_sent:
+                    transfer.on_sent()
                 raw.send(part)
             raw.bufferedAmountLowThreshold = max(0, raw.bufferedAmount - STEP_BYTES)
             count = max(0, transfer.sent_bytes - raw.bufferedAmount)

@@ -1,0 +1,173 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Pool: sends each request to one of several workers, and moves it if that is safe."""
+
+from __future__ import annotations
+
+import contextlib
+import math
+from typing import Any, AsyncGenerator, Callable, Coroutine, NamedTuple
+
+from ..base.errors import AuroraArgumentError, AuroraLinkError
+from ..base.loop import now_s
+from ..channel.channel import REQUEST_TIMEOUT_S, Channel
+from ..channel.payload import Payload, encode_payload
+from ..channel.reply_parts import ReplyParts
+from ..channel.transfer_messages import OnProgress, Transfer, check_on_progress
+from ..channel.transfer_receiver import MAX_BYTES, check_max_bytes
+from ..registry.arguments import seconds
+from .dispatcher import Dispatcher, Ticket, closed_error
+from .site import Site
+from .worker import REST_REFUSED_S, Worker
+
+WAIT_S = 30.0
+RUNS_MAX = 3  # with `repeat`, so that a request that crashes its worker cannot crash all of them
+NOT_STARTED = ("busy", "no-handler", "unsupported")
+FINAL = ("failed", "too-large", "timeout")
+
+
+class PoolReply(NamedTuple):
+    """A reply from a pool, or one part of it, with the verified ID of its worker."""
+
+    data: Any
+    description: Any
+    peer_id: str
+
+
+class _Request(NamedTuple):
+    payload: Payload
+    ticket: Ticket
+    repeat: bool
+    max_bytes: float
+    on_progress: OnProgress
+
+
+Send = Callable[[Channel, Payload, float, float, OnProgress], AsyncGenerator[Transfer, None]]
+
+
+async def _send_for_reply(channel: Channel, *arguments: Any) -> AsyncGenerator[Transfer, None]:
+    yield await channel._request(*arguments)
+
+
+class Pool:
+    """The workers of client.pool(). Each request goes to the one that should finish it first.
+    Calls are verified, kept for reuse, and closed when idle."""
+
+    def __init__(self, site: Site, dispatcher: Dispatcher) -> None:
+        self._site, self._dispatcher = site, dispatcher
+
+    def request(
+        self, data: Any, *, description: Any = None, timeout: float = REQUEST_TIMEOUT_S,
+        max_bytes: float = MAX_BYTES, on_progress: OnProgress = None, repeat: bool = False,
+        wait: float = WAIT_S,
+    ) -> Coroutine[Any, Any, PoolReply]:
+        """Like Channel.request(), but the reply also has its worker's `peer_id`. A request that
+        was refused, or never sent, moves to another worker. Cancel the task to cancel the request.
+
+        repeat: whether a request may run again, up to three times in all, if its worker is lost.
+        wait: how many seconds to wait for a worker that takes the request.
+
+        Raises AuroraLinkError, whose `code` is "nobody" or "busy" if no worker has run the request,
+        "lost" or "drain-timeout" if one may have, or "failed", "too-large", "timeout" or "aborted".
+        """
+        request = self._prepare(data, description, timeout, max_bytes, on_progress, repeat, wait)
+        return self._request(request)
+
+    async def _request(self, request: _Request) -> PoolReply:
+        return [reply async for reply in self._run(request, _send_for_reply)][0]
+
+    def parts(
+        self, data: Any, *, description: Any = None, timeout: float = REQUEST_TIMEOUT_S,
+        max_bytes: float = MAX_BYTES, on_progress: OnProgress = None, repeat: bool = False,
+        wait: float = WAIT_S,
+    ) -> ReplyParts[PoolReply]:
+        """Like Channel.parts(), with the options and errors of request(). Once a part has been
+        delivered, the request is never repeated."""
+        request = self._prepare(data, description, timeout, max_bytes, on_progress, repeat, wait)
+        return ReplyParts(self._run(request, lambda channel, *more: channel._parts(*more)))
+
+    def close(self) -> None:
+        """Closes the pool's calls. Unfinished and later requests fail with the code "aborted".
+        Closing the client also closes its pools."""
+        self._dispatcher.close()
+
+    def _prepare(
+        self, data: Any, description: Any, timeout: float, max_bytes: float,
+        on_progress: OnProgress, repeat: bool, wait: float,
+    ) -> _Request:
+        for name, value in (("timeout", timeout), ("wait", wait)):
+            if value != math.inf:
+                seconds(name, value)
+        check_max_bytes(max_bytes)
+        check_on_progress(on_progress)
+        if not isinstance(repeat, bool):
+            raise AuroraArgumentError(f"repeat: must be True or False, not {repeat!r}")
+        payload = encode_payload(data, description)
+        ticket = self._dispatcher.ticket(wait, timeout)
+        return _Request(payload, ticket, repeat, max_bytes, on_progress)
+
+    async def _run(self, request: _Request, send: Send) -> AsyncGenerator[PoolReply, None]:
+        """The rule: a request goes to a further worker only if the last one cannot have started
+        it, or with `repeat`, and never after a part was delivered."""
+        dispatcher, run_count = self._dispatcher, 0
+        if not dispatcher.is_closed:
+            self._site.check()
+        while True:
+            worker = await dispatcher.acquire(request.ticket)
+            attempt = _Attempt(request.payload)
+            try:
+                if worker.channel is None or not worker.is_open:
+                    continue
+                parts = send(worker.channel, attempt.payload, request.ticket.timeout_s,
+                             request.max_bytes, request.on_progress)
+                async with contextlib.AsyncExitStack() as stack:
+                    stack.push_async_callback(parts.aclose)
+                    async for part in parts:
+                        attempt.has_part, dispatcher.progressed_at = True, now_s()
+                        yield PoolReply(part.data, part.description, worker.peer_id)
+                        if dispatcher.is_closed:
+                            raise closed_error()
+                worker.reply_count += 1
+                worker.error, dispatcher.progressed_at = None, now_s()
+                return
+            except AuroraLinkError as cause:
+                if dispatcher.is_closed:
+                    raise closed_error() from None
+                if attempt.has_not_started(cause):
+                    worker.rest(cause, REST_REFUSED_S)
+                    continue
+                if cause.code != "timeout":
+                    dispatcher.progressed_at = now_s()
+                error, run_count = _error_of_run(worker, cause), run_count + 1
+                may_repeat = request.repeat and run_count < RUNS_MAX and not attempt.has_part
+                if error.code in FINAL or not may_repeat:
+                    raise error
+                request.ticket.waited_s = 0
+            finally:
+                dispatcher.release(worker)
+
+
+class _Attempt:
+    """Collects the evidence of whether a worker may have started a request."""
+
+    def __init__(self, payload: Payload) -> None:
+        self.has_part = False
+        self._is_sent = not payload.is_large
+        self.payload = payload._replace(on_sent=self._note_sent)
+
+    def _note_sent(self) -> None:
+        self._is_sent = True
+
+    def has_not_started(self, error: AuroraLinkError) -> bool:
+        if self.has_part or error.code in FINAL:
+            return False
+        return error.code in NOT_STARTED or not self._is_sent
+
+
+def _error_of_run(worker: Worker, cause: AuroraLinkError) -> AuroraLinkError:
+    error = cause
+    if cause.code not in (*FINAL, "drain-timeout"):
+        text = f"{worker.peer_id}: the worker was lost, and may have run the request"
+        error = AuroraLinkError(text, "lost")
+        error.__cause__ = cause
+    error.peer_id = worker.peer_id
+    return error
