@@ -47,7 +47,8 @@ const { DiscoveryClient } = await import('/clients/web/aurora.js');
 const client = window.client = await DiscoveryClient.create(
   { endpoints: [%r], archetypes: ['echo'], identity: 'worker', address: 'browser' });
 client.handleRequests(({ data }) => new Promise((resolve) => setTimeout(resolve, 20, data)));
-await client.startHeartbeat();
+client.startHeartbeat();
+await client.registered;
 await client.setHealth('healthy');
 return client.peerId;
 """
@@ -88,7 +89,7 @@ async def program(text, library, *arguments):
     finally:
         if process.returncode is None:
             process.kill()
-        await process.communicate()
+        await process.wait()
 
 
 async def test_three_workers_restart_in_turn_under_load(cluster, tmp_path):
