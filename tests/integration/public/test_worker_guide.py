@@ -1,151 +1,144 @@
 # SPDX-License-Identifier: Apache-2.0
 """Follows the guide "Serving a model from home" on a site of `aurora public`. The workers and the
-browser are behind separate NATs. Each page is a frame, so that the browser's driver can use it."""
+browsers are behind separate NATs."""
 
 from __future__ import annotations
 
-import contextlib
-import os
 import signal
-import sys
 from pathlib import Path
-from typing import Any, Iterator
 
 import pytest
 
-import manual
-import npm
 from cpu_share import ONE_AT_A_TIME, larger_cpu_share
 from dialogue import Program
-from harness import BUILD, wait_until
-from public_lab import NAME, REQUIREMENTS, UP, Lab, public_lab
-from releases import ROOT
+from harness import wait_until
+from home_workers import Frame, Home, example, wait_listed
+from public_lab import REQUIREMENTS, UP, Lab, public_lab
 from rtc_peers import TIMEOUT_S, Runtime
 
 pytestmark = [pytest.mark.extended("needs root, a browser and npm"), ONE_AT_A_TIME, *REQUIREMENTS]
 
 PRINTED_ID = "^(ed25519:[0-9a-f]{64})$"
-LOGGING_HANDLER = "def predict(request):\n    print('bytes:', len(request.data), flush=True)\n"
-# Makes the frame see a site that passes the worker's signalling to another peer, and back.
-DIVERSION = """<script>
-    window.WebSocket = class extends WebSocket {
-      constructor(...given) {
-        super(...given);
-        this.addEventListener('message', (event) => Object.defineProperty(event, 'data',
-          { value: event.data.replaceAll('IMPOSTOR_ID', 'WORKER_ID') }));
-      }
-      send(text) { super.send(text.replaceAll('WORKER_ID', 'IMPOSTOR_ID')); }
-    };
-    </script>"""
+HEALTH_REPORT = 'await client.set_health("healthy")'
+# Python loads this before worker.py, which so runs as printed. It logs each request, and holds one
+# that begins with 100 or more until a line arrives on the worker's input.
+OBSERVER = """import numpy, sys
+def frombuffer(*given, original=numpy.frombuffer):
+    tensor = original(*given)
+    print(f"request {tensor[0]:g}", flush=True)
+    if tensor[0] >= 100:
+        sys.stdin.readline()
+    return tensor
+numpy.frombuffer = frombuffer
+"""
 
 
-def example(name: str, language: str) -> str:
-    return manual.example(name, language).replace("discovery.example.net", NAME)
+def worker_home(lab: Lab, name: str, token: str) -> Home:
+    return Home(lab, name, token, {"worker.py": example("worker-python", "python"),
+                                   "worker.mjs": example("worker-node", "js"),
+                                   "sitecustomize.py": OBSERVER})  # fmt: skip
 
 
-class Home:
-    """A computer behind a NAT, with the guide's workers and their libraries."""
-
-    def __init__(self, lab: Lab, name: str, token: str) -> None:
-        self.lab, self.token, self.device = lab, token, lab.device(name, "home NAT")
-        self.folder = self.device.folder
-        (self.folder / "worker.py").write_text(example("worker-python", "python"))
-        (self.folder / "worker.mjs").write_text(example("worker-node", "js"))
-        (self.folder / "node_modules").mkdir()
-        (self.folder / "node_modules/aurora-p2p").symlink_to(BUILD / "web")
-        (self.folder / "node_modules/@roamhq").symlink_to(npm.PACKAGES / "@roamhq")
-
-    @contextlib.contextmanager
-    def running(self, name: str) -> Iterator[Program]:
-        """Runs the example's commands. The last one replaces the shell, to receive its signals."""
-        script = example(name, "sh").replace("AURORA_API_KEY=TOKEN",
-                                             f"AURORA_API_KEY={self.token} exec")  # fmt: skip
-        trust = ("SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "NODE_EXTRA_CA_CERTS")
-        variables = [f"PATH={Path(sys.executable).parent}:{os.environ['PATH']}",
-                     f"HOME={self.folder}", f"PYTHONPATH={ROOT}/clients/python",
-                     "PYTHONDONTWRITEBYTECODE=1", *(f"{one}={self.lab.roots}" for one in trust)]
-        with self.device.entered():
-            program = Program(*self.device.prefix, "env", "-iC", self.folder, *variables,
-                              "sh", "-ec", script)  # fmt: skip
-        with program:
-            try:
-                yield program
-            finally:
-                print(self.folder.name, "printed:", *program.lines, sep="\n")
+def commands() -> list[str]:
+    return example("worker-python", "sh").splitlines()
 
 
-class Page:
-    def __init__(self, browser: Runtime, name: str, worker_id: str, text: str = "") -> None:
-        self.browser, self.name = browser, name
-        text = text or example("worker-page", "html")
-        browser.server.pages[f"/{name}.html"] = text.replace("WORKER_ID", worker_id)
-        browser.evaluate(f"""
-            const frame = Object.assign(document.createElement('iframe'),
-                                        {{ id: '{name}', src: '/{name}.html' }});
-            await new Promise((done) => {{ document.body.appendChild(frame).onload = done; }});""")
+class Page(Frame):
+    def __init__(self, browser: Runtime, name: str, text: str = "") -> None:
+        super().__init__(browser, name, text or example("worker-page", "html"))
 
-    def _evaluate(self, script: str) -> Any:
-        return self.browser.evaluate(
-            f"const page = document.getElementById('{self.name}').contentWindow; {script}")
-
-    def run(self, numbers: str = "") -> str:
-        """Enters the numbers, if any, and clicks the button. Returns what the page then shows."""
-        self._evaluate(f"""page.numbers.value = '{numbers}' || page.numbers.defaultValue;
+    def click(self, numbers: str = "") -> None:
+        self.evaluate(f"""page.numbers.value = '{numbers}' || page.numbers.defaultValue;
             page.result.value = '';
             page.run.click();""")
-        shown, seconds = wait_until(lambda: self._evaluate("return page.result.value"), TIMEOUT_S,
-                                    f"{self.name} shows a result")  # fmt: skip
-        print(f"{self.name} shows after {seconds:.1f} s: {shown}")
-        return str(shown)
+
+    def result(self) -> str:
+        return str(self.wait_for("page.result.value"))
+
+    def run(self, numbers: str = "") -> str:
+        self.click(numbers)
+        return self.result()
 
 
-def check_impostor_gets_no_request(lab: Lab, browser: Runtime, worker_id: str) -> None:
-    """The impostor is a visitor, who runs the guide's worker with another key."""
-    home = Home(lab, "impostor", token="")
+def holder_of(number: int, workers: list[Program]) -> Program:
+    """Waits until one of the workers has started the request that begins with this number."""
+    (worker,), _ = wait_until(lambda: [one for one in workers if f"request {number}" in one.lines],
+                              TIMEOUT_S, f"a worker has request {number}")  # fmt: skip
+    return worker
+
+
+def check_visitor_cannot_join(home: Home) -> None:
+    """Afterwards, the visitor's worker.py omits the report that the site refuses."""
+    with home.running(commands()[0]) as visitor:
+        assert visitor.process.wait(TIMEOUT_S) != 0
+        visitor.says("/health: 403")
     code = home.folder / "worker.py"
-    code.write_text(code.read_text().replace("def predict(request):\n", LOGGING_HANDLER))
-    with home.running("worker-python") as impostor:
-        impostor_id = impostor.says(PRINTED_ID)
-        assert impostor_id != worker_id and lab.register(worker_id, "inference") == 403
-        assert Page(browser, "beside", worker_id).run() == "31 32"
-
-        diverted = example("worker-page", "html") + DIVERSION.replace("IMPOSTOR_ID", impostor_id)
-        shown = Page(browser, "diverted", worker_id, diverted).run("1 2 3 4")
-        assert f"cannot verify {worker_id}" in shown
-
-        # A page that turns off the check does reach the impostor, which must be its first request.
-        careless = diverted.replace("connect('WORKER_ID'", "connect('WORKER_ID', { verify: false }")
-        Page(browser, "careless", worker_id, careless).run("1 2 3 4 5")
-        assert impostor.says("^bytes: (.*)") == "20"
+    code.write_text(code.read_text().replace(HEALTH_REPORT, ""))
 
 
-def test_page_gets_results_from_only_its_worker(tmp_path: Path) -> None:
-    npm.PACKAGES.parent.mkdir(exist_ok=True)
-    npm.install(npm.SHARED, npm.PACKAGES.parent)
+def check_requests(page: Page, workers: list[Program]) -> None:
+    assert page.run() == "31 32"
+    shown = page.run("1 2")
+    assert "matmul" in shown and "worker.py" not in shown
+    wait_until(lambda: [line for one in workers for line in one.lines if "in predict" in line],
+               TIMEOUT_S, "a worker has logged the traceback")  # fmt: skip
+    assert page.run("0.5 0 -1") == "-9.5 -10"
+    page.evaluate("page.result.value = ''; page.numbers.value = '7 '.repeat(250001).trim();"
+                  "page.run.click();")  # fmt: skip
+    assert page.result().startswith("AuroraError")
+    assert not any("request 7" in one.lines for one in workers)
+
+
+def check_request_survives_kill(page: Page, workers: list[Program]) -> Program:
+    """Returns the worker that is left."""
+    page.click("100 0 0")
+    killed = holder_of(100, workers)
+    killed.ends(signal.SIGKILL)
+    survivor = holder_of(100, [one for one in workers if one is not killed])
+    survivor.tell("continue")
+    assert page.result() == "100 0"
+    return survivor
+
+
+def check_request_survives_sigterm(lab: Lab, page: Page, worker: Program, killed_id: str) -> None:
+    page.click("200 0 0")
+    holder_of(200, [worker]).process.send_signal(signal.SIGTERM)
+    wait_listed(lab, "inference", "unhealthy", besides=[killed_id])
+    worker.tell("continue")
+    assert page.result() == "200 0"
+    assert worker.process.wait(TIMEOUT_S) == 0
+
+
+def test_page_gets_results_from_only_its_workers(tmp_path: Path) -> None:
     with public_lab(tmp_path) as lab:
         host = lab.installed_host()
         host.public(UP)
-        home = Home(lab, "home", host.sh(example("worker-token", "sh")).strip())
+        home = worker_home(lab, "home", host.sh(example("worker-token", "sh")).strip())
+        visitor = worker_home(lab, "impostor", token="")
+        check_visitor_cannot_join(visitor)
         browser = lab.browser("browser", "home NAT")
-        with larger_cpu_share(browser.process.pid):
-            with home.running("worker-python") as worker:
-                worker_id = worker.says(PRINTED_ID)
-                page = Page(browser, "page", worker_id)
-                assert page.run() == "31 32"
-                check_impostor_gets_no_request(lab, browser, worker_id)
+        with larger_cpu_share(browser.process.pid), visitor.running(commands()[0]) as impostor:
+            impostor_id = impostor.says(PRINTED_ID)
+            text = example("worker-page", "html")
+            impatient = Page(browser, "impatient", text.replace("repeat: true", "wait: 1000"))
+            assert impatient.run("2 0 0").startswith("AuroraError")
+            # A page that names the impostor does reach it.
+            named = text.replace("pool('inference')", f"pool({{ ids: ['{impostor_id}'] }})")
+            assert Page(browser, "named", named).run("3 0 0") == "3 0"
 
-                shown = page.run("1 2")
-                assert "matmul" in shown and "worker.py" not in shown
-                worker.says(r"worker\.py.*in predict")
-                assert page.run("0.5 0 -1") == "-9.5 -10"
-                worker.ends(signal.SIGKILL)
-            assert page.run().startswith("AuroraError")
-            assert lab.register(worker_id, "inference") == 403
-
-            with home.running("worker-python") as worker:
-                assert worker.says(PRINTED_ID) == worker_id
-                assert page.run() == "31 32"
+            with home.running(commands()[0]) as first, home.running(commands()[1]) as second:
+                ids = {worker: worker.says(PRINTED_ID) for worker in (first, second)}
+                page = Page(browser, "page")
+                check_requests(page, [first, second])
+                relayed = lab.browser("relayed", "no UDP")  # the workers take only UDP
+                assert Page(relayed, "relayed").run() == "31 32"
+                survivor = check_request_survives_kill(page, [first, second])
+                killed_id = ids[second if survivor is first else first]
+                check_request_survives_sigterm(lab, page, survivor, killed_id)
+            assert [line for line in impostor.lines if line.startswith("request")] == ["request 3"]
 
             host.sh(example("worker-site-can", "sh"))
-            with home.running("worker-node") as worker:
-                assert Page(browser, "node", worker.says(PRINTED_ID)).run() == "2 4 6"
+            with home.running(example("worker-node", "sh")) as worker:
+                wait_listed(lab, "inference", "healthy", besides=ids.values())
+                assert Page(browser, "node").run() == "2 4 6"
+                assert worker.ends(signal.SIGTERM) == 0
