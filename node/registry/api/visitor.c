@@ -241,6 +241,13 @@ bool visitor_check_heartbeat(struct api *api, struct http_exchange *exchange,
             respond_unknown(api, exchange, peer_id));
 }
 
+bool visitor_may_revive(const struct caller *caller, struct span peer_id)
+{
+    struct key_public key;
+
+    return !caller_is_public(caller) || !statement_peer_key(peer_id, &key);
+}
+
 /* Returns true if no lease token gives a visitor the right to use this ID. */
 static bool is_operators_id(const struct api *api, const struct caller *caller, struct span peer_id)
 {

@@ -57,6 +57,10 @@ bool visitor_check_peer(struct api *, struct http_exchange *, const struct calle
 /* The same for POST /heartbeat, which needs no lease token. */
 bool visitor_check_heartbeat(struct api *, struct http_exchange *, const struct caller *,
                              struct span peer_id);
+
+/* Returns false if a visitor's heartbeat must not restore this peer after its expiry, because its
+ * ID is a key. Its health report would return with it, and so make it a member of a pool. */
+bool visitor_may_revive(const struct caller *caller, struct span peer_id);
 /* Returns true if a visitor has sent the listed description of an unprotected peer. */
 bool visitor_repeats_registration(const struct api *, const struct caller *,
                                   const struct gossip_registration *);

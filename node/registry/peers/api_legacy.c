@@ -76,7 +76,8 @@ void api_legacy_heartbeat(struct api *api, const struct api_call *call)
         return;
     if (heartbeat_body_read(&body, call->request->body)) {
         command.peer_id = body.peer_id;
-        command.may_revive = !api->options.never_revives && path_has_stage(call->request->path);
+        command.may_revive = !api->options.never_revives && path_has_stage(call->request->path) &&
+                             visitor_may_revive(&call->caller, body.peer_id);
         if (visitor_check_heartbeat(api, call->exchange, &call->caller, body.peer_id))
             api_tell_home(api, call->exchange, &command);
     } else {
