@@ -46,7 +46,7 @@ async function listening(server) {
  */
 export async function proxyOf(node) {
   const { hostname: host, port } = new URL(node);
-  const proxy = { letsUpgrade: true, ignoresUpgrades: 0, upgrades: 0, paths: [] };
+  const proxy = { letsUpgrade: true, ignoresUpgrades: 0, failsUpgrades: 0, upgrades: 0, paths: [] };
   const server = createServer((request, response) => {
     const { method, url: path, headers } = request;
     proxy.paths.push(path);
@@ -61,8 +61,9 @@ export async function proxyOf(node) {
   server.on('upgrade', (request, socket) => {
     socket.on('error', () => {});
     if (proxy.ignoresUpgrades-- > 0) return;
-    if (!proxy.letsUpgrade) {
-      socket.end('HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n');
+    if (!proxy.letsUpgrade || proxy.failsUpgrades-- > 0) {
+      const status = proxy.letsUpgrade ? '502 Bad Gateway' : '404 Not Found';
+      socket.end(`HTTP/1.1 ${status}\r\nContent-Length: 0\r\n\r\n`);
       return;
     }
     proxy.upgrades++;

@@ -102,6 +102,24 @@ def test_what_one_node_refuses_no_other_is_asked(node: Node, server: Serve, make
     assert refused.value.status == 400 and spare.connections == 0
 
 
+def test_one_refused_websocket_is_no_block(node: Node, server: Serve, make: Make) -> None:
+    """A proxy responds for a node that is restarting, and the node is back for the next request."""
+    relay, refused = relay_to(node.http), []
+
+    def proxy(sock: socket, server: Server) -> None:
+        if refused or b"/v1/connect" not in sock.recv(4096, MSG_PEEK):
+            relay(sock, server)
+            return
+        refused.append(sock.recv(4096))
+        sock.sendall(b"HTTP/1.1 502 Bad Gateway\r\nContent-Length: 0\r\n\r\n")
+
+    client = make([server(proxy).url], peer_id="p1")
+    client.start_heartbeat()
+    client.wait_registered()
+    client.send("p1", 1)
+    assert refused
+
+
 @pytest.mark.parametrize("answer", ["404 Not Found", "502 Bad Gateway", "200 OK",
                                     "101 Switching Protocols"])  # fmt: skip
 def test_where_websockets_are_blocked(node: Node, server: Serve, make: Make, answer: str) -> None:

@@ -355,6 +355,16 @@ async def test_token_without_send_causes_one_warning(site, caplog):  # noqa: F81
     assert ["`send`" in text for text in warnings(caplog)] == [True]
 
 
+async def test_call_to_a_peer_without_a_connection_blames_no_mailbox(site):  # noqa: F811
+    url, key = site.url(""), token(site, "public", "read", "register", "send")
+    worker = {"peer_id": "worker", "address": "192.0.2.1", "port": 0}
+    assert site.post("/register", worker, headers={"X-Api-Key": key}).ok
+    async with AsyncAuroraP2PClient(url, "caller", 0, api_key=key) as caller:
+        with pytest.raises(AuroraLinkError, match="it may have stopped") as raised:
+            await caller.connect("worker")
+    assert raised.value.code == "unavailable" and "message" not in str(raised.value)
+
+
 @pytest.mark.parametrize("has_servers", [False, True])
 async def test_timeout_of_connect_includes_waiting_for_a_node(cluster, has_servers):
     (node,) = cluster.start(1)

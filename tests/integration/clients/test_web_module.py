@@ -217,7 +217,7 @@ def test_a_client_that_reads_no_messages_keeps_working(cluster):
     node_tests("full_queue", cluster, 1)
 
 
-@pytest.mark.parametrize("name", ["connect_timeout", "unloading", "unreachable"])
+@pytest.mark.parametrize("name", ["connect_timeout", "signal_errors", "unloading", "unreachable"])
 def test_absent_nodes_and_members(name):
     node_tests(name)
 

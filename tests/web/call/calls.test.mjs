@@ -222,6 +222,44 @@ testPair('a call outlives the registration of its peer', async ({ callee, caller
   assert.equal(channel.readyState, 'open');
 });
 
+const AWAY = Object.assign(errorWith('unavailable', 503), { message: 'the peer is not connected' });
+
+/** Takes the callee offline for `ms`. Its node responds with `fault`, until the lease expires. */
+function expireAfter14Seconds({ world, callee }, ms, fault) {
+  const { send } = World.prototype;
+  world.send = (page, to, signal) => (to === callee.id && callee.isListed && !callee.isUp
+    ? page.respond(fault ? 5000 : 60, fault) : send.call(world, page, to, signal));
+  callee.changeNetwork(ms);
+  world.clock.after(14000, () => { callee.isListed = false; });
+  world.clock.after(ms, () => { callee.isListed = true; });
+}
+
+testPair('a call ends once a peer whose WebSocket has closed is unregistered', async (pair) => {
+  const { channel } = await pair.connect();
+  expireAfter14Seconds(pair, 60000, AWAY);
+  await pair.advance(19000);
+  assert.equal(channel.closeReason?.code, 'unknown-peer');
+});
+
+for (const [name, fault] of [['silent', undefined], ['cut off', errorWith('unavailable', 503)]])
+  testPair(`a call survives 20 s in which the peer is ${name}, and expires`, async (pair) => {
+    const { channel } = await pair.connect();
+    expireAfter14Seconds(pair, 20000, fault);
+    await pair.advance(60000);
+    assert.equal(channel.readyState, 'open');
+  });
+
+testPair('a late response that the peer is unknown does not end a call', async (pair) => {
+  const { channel } = await pair.connect(), { world } = pair;
+  /* The caller's message waits until its own WebSocket is open again. */
+  world.send = (page) => page.respond(12000, errorWith('unknown-peer', 404));
+  pair.callee.changeNetwork(20000);
+  await pair.advance(19000);
+  delete world.send;
+  await pair.advance(60000);
+  assert.equal(channel.readyState, 'open');
+});
+
 /* --- ICE restarts with Firefox --------------------------------------------------------------- */
 
 const isAnswer = (signal) => signal?.description?.type === 'answer';

@@ -131,6 +131,30 @@ testOf('one timeout does not count as a blocked WebSocket, but two do', async (k
   assert.equal((await errorOf(blocked.send(blocked.peerId, 1))).code, 'no-websocket');
 });
 
+const FIRST_USES = {
+  message: (client) => client.send(client.peerId, 1),
+  group: (client) => client.publish('group', 1),
+  async watch(client) {
+    const watch = client.watch();
+    await until(() => watch.state === 'live', 'the list');
+    await client.send(client.peerId, 1);
+  },
+};
+for (const [name, use] of Object.entries(FIRST_USES))
+  testOf(`one refusal during a restart does not block WebSockets: ${name}`, async (keep) => {
+    const proxy = keep(await proxyOf(nodes.n0));
+    proxy.failsUpgrades = 1;
+    await use(keep(await create({ endpoints: proxy.url })));
+    assert(proxy.failsUpgrades < 0);
+  });
+
+testOf('groups report a WebSocket that is refused although HTTP works', async (keep) => {
+  const proxy = keep(await proxyOf(nodes.n0));
+  proxy.letsUpgrade = false;
+  const client = keep(await create({ endpoints: proxy.url }));
+  assert.equal((await errorOf(client.publish('group', 1))).code, 'no-websocket');
+});
+
 testOf('who writes while the nodes stop, one after the other, notices nothing', async (keep) => {
   const writer = keep(await staying());
   const reader = keep(await staying({ endpoints: nodes.n2 }));

@@ -53,6 +53,9 @@ UNVERIFIED_HINT = (
     "the answer is not signed with this ID's key, so somebody else may have sent it. A peer needs "
     "Aurora 1.11.0 or later to sign; pass verify=False to call without verification"
 )
+AWAY_HINT = (
+    "the peer is registered but not connected to a node; it may have stopped, or lost its network"
+)
 OFFLINE_HINT = "this machine has no network that WebRTC may use; connect it to one"
 LOST_HINT = (
     "the connection was lost; the other side may have gone, lost its network, or be blocked"
@@ -324,7 +327,9 @@ class Call:
                 is_final = not error.may_succeed_elsewhere or (status == 503 and deliveries == 0)
                 if is_final and not self._remote_sdp:
                     code = {404: "unknown-peer", 503: "unavailable"}.get(status, "refused")
-                    failure = self._error(code, str(error))
+                    # The node's text is about messages, and mentions mailboxes, which calls lack.
+                    is_away = status == 503 and "not connected" in str(error)
+                    failure = self._error(code, AWAY_HINT if is_away else str(error))
                     failure.__cause__ = error
                     self.end(failure)
             await asyncio.sleep(next(intervals))

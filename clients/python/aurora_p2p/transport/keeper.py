@@ -32,6 +32,8 @@ RETRY_CAP_S = 30.0
 URGENT_S = 20.0
 URGENT_CAP_S = 1.0
 WITHOUT_S = 300.0  # how long to use plain HTTP before trying WebSockets again
+# The same after a first refusal, which may have come from the proxy of a node that is restarting.
+UNPROVEN_S = 5.0
 # Back off before reconnecting if a connection broke after less than this.
 BRIEF_S = 5.0
 
@@ -80,6 +82,8 @@ class Keeper(Changing):
         self._backoff = Backoff(RETRY_BASE_S, RETRY_CAP_S)
         self._without_until = self._opened_at = 0.0
         self._broke_at = -URGENT_S
+        # Only a refusal that follows a working HTTP request proves that WebSockets are blocked.
+        self._is_block_unproven = False
         self._fault: AuroraError | None = None
         self._token: str | None = None  # the access token of the last attempt to connect
         # Gets the error if all nodes are too old, and None after any other attempt to connect.
@@ -124,7 +128,14 @@ class Keeper(Changing):
     async def connected(self) -> Connection:
         """Returns the open connection, or waits for the next one. Raises AuroraError if nodes offer
         no WebSocket, or are too old."""
-        await self.until(lambda: self.connection or not self._may_connect() or self._are_too_old())
+        def is_hopeless() -> bool:
+            return not (self._may_connect() or self._is_block_unproven) or self._are_too_old()
+
+        while not (self.connection or is_hopeless()):
+            if not self._may_connect():
+                self._without_until = 0.0
+                self.look()
+            await self.next_change()
         if self.connection is None:
             raise (NodeTooOld if self._are_too_old() else AuroraUnavailable)(self.why_not())
         return self.connection
@@ -166,7 +177,8 @@ class Keeper(Changing):
                     if was_refused and self.connection is None:
                         # The nodes accept the peer now, so they may also do so over a WebSocket.
                         self._without_until, self._is_due = 0.0, True
-                was_refused, delay = False, every_s()
+                was_refused = False
+                delay = min(every_s(), UNPROVEN_S) if self._is_block_unproven else every_s()
             except Exception as error:  # a malformed response can raise anything
                 fault = explained(error, self._nodes.urls[0])
                 self._life.failed(fault)
@@ -202,6 +214,9 @@ class Keeper(Changing):
         try:
             if not self._may_connect() or not self._life.needs_connection():
                 return False
+            if self._is_block_unproven:
+                with contextlib.suppress(AuroraRefused):  # a refusal is a response too
+                    await self._nodes.ask("GET", "/health")
             connection = await self._nodes.first(self._open)
         except (AuroraRefused, AuroraUnavailable) as error:
             self._fault = error
@@ -209,12 +224,15 @@ class Keeper(Changing):
             if not _is_lasting(error):
                 raise
             log.info("sending heartbeats over plain HTTP: %s", error)
-            self._without_until = time.monotonic() + WITHOUT_S
+            self._is_block_unproven = not self._is_block_unproven and _lacks_websocket(error)
+            pause_s = UNPROVEN_S if self._is_block_unproven else WITHOUT_S
+            self._without_until = time.monotonic() + pause_s
             return False
         finally:
             self._is_connecting = False
             self.changed()
         self._newest, self._opened_at = connection, time.monotonic()
+        self._is_block_unproven = False
         if self._are_too_old():
             self._fault = None
             self.on_too_old(None)
@@ -242,6 +260,11 @@ class Keeper(Changing):
             self.look()
         else:
             asyncio.get_running_loop().call_later(self._backoff.next_delay(), self.look)
+
+
+def _lacks_websocket(error: AuroraError) -> bool:
+    attempts = error.attempts if isinstance(error, AuroraUnavailable) else []
+    return isinstance(error, NoWebSocket) or any(_lacks_websocket(one) for _, one in attempts)
 
 
 def _is_lasting(error: AuroraError) -> bool:

@@ -8,6 +8,7 @@ import { clearTimer, onAbort, setTimer, systemTimers } from '../base/timers.js';
 import { Calls, admitOf, packageFaultOf, parseConnectOptions, unverifiedError } from './manager.js';
 import { inOrder, withProtection } from './protected_transport.js';
 import { reportCall } from './reports.js';
+import { isPeerAway } from './signals.js';
 import { signSignal, verifySignal, whyNoSignatures } from './signatures.js';
 
 /**
@@ -46,6 +47,7 @@ export class ClientCalls {
   #removePageHook = whenPageIsUnloaded((isLast) => this.#calls.sayGoodbye(isLast));
   /** @type {Promise<string | null> | undefined} */
   #whyUnverifiable;
+  #hasWarnedOfToken = false;
   /** What calls and rooms have in common. @type {import('./manager.js').Platform} */
   platform;
 
@@ -151,11 +153,27 @@ export class ClientCalls {
   }
 
   /** Throws if heartbeats are off, because sending would turn them on again.
-   * @param {string} peerId @param {unknown} rtc */
+   * @param {string} peerId @param {import('./signals.js').Signal} rtc */
   async #sendSignal(peerId, rtc) {
     if (!this.#registration.isHeartbeating)
       throw new AuroraError('aborted', 'no longer registered');
-    await this.#hooks.send(peerId, { rtc });
+    try {
+      await this.#hooks.send(peerId, { rtc });
+    } catch (error) {
+      if (rtc.description?.type === 'answer') this.#warnOfRefusedAnswer(peerId, error);
+      /* The node's own text is about messages, and mentions mailboxes, which calls do not use. */
+      throw isPeerAway(error) ? new AuroraError(error.code, `${peerId} is registered but not ` +
+        'connected to a node; it may have stopped, or lost its network', { ...error }) : error;
+    }
+  }
+
+  /** No call of the program gets this error. It is logged once, because any caller can cause it.
+   * @param {string} peerId @param {AuroraError} error */
+  #warnOfRefusedAnswer(peerId, { status, message }) {
+    if (this.#hasWarnedOfToken || (status !== 401 && status !== 403)) return;
+    this.#hasWarnedOfToken = true;
+    console.warn(`aurora: cannot answer the call from ${peerId}: ${message}; the access token ` +
+      'needs the permission `send` for its callers');
   }
 
   /** Resolves when the peer has a WebSocket, or the signal aborts. After the timeout, throws the

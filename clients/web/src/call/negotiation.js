@@ -5,7 +5,7 @@ import { compress, decompress } from './sdp_compression.js';
 import { AuroraError, droppedError, isNodeFault, oldPeerError } from '../base/error.js';
 import { BudgetError, SignalBudget } from './signal_budget.js';
 import { END_CLOSED, END_NEGOTIATION_FAILED, END_NO_PATH, END_UNKNOWN_SESSION, TEXT_MAX_CHARS,
-         announcement, candidatesOf, resolveExtensionIds, summarize, winsCollision,
+         announcement, candidatesOf, isPeerAway, resolveExtensionIds, summarize, winsCollision,
          withCheckPriority, withRole } from './signals.js';
 import { answerProvisionally, setServers } from './spare_connection.js';
 import { NamedTimers } from '../base/timers.js';
@@ -28,6 +28,9 @@ const IGNORED_DELIVERIES = 3;
 /* How long an interrupted connection may search for a path: in total, and for each ICE restart. */
 const RECOVERY_MS = 30000;
 const RESTART_MS = 6000;
+/* How soon after an interruption a node's response can prove that the peer has gone. A node holds a
+ * message for 5 s. A later response may be about a peer whose lease has expired in the outage. */
+const PROOF_MS = 7000;
 /* In an ICE restart with Firefox, how long candidates are awaited and repeated. This allows for
  * three repetitions, and bounds the delay of a restart that can work without candidates. */
 const CANDIDATES_MS = 10000;
@@ -132,8 +135,8 @@ export class Negotiation {
   #sendError = null;
   #deliveryCount = 0;
   #failureCount = 0;
-  /** False from an interruption until the result of its first message. */
-  #hasProbedPeer = false;
+  /** True if the nodes have had no connection to the peer since the interruption began. */
+  #isPeerAway = false;
   #hasConnected = false;
   /** True while our first description has no candidate, as on a machine with only loopback. */
   #isOffline = false;
@@ -452,7 +455,8 @@ export class Negotiation {
         else reportTrackError(this, signal, error);
       }
       this.#sendError = error;
-      this.#hasProbedPeer = true;
+      this.#isPeerAway = this.#mayHaveExited && isPeerAway(error);
+      this.#timers.clear('proof');
     }));
     if (!this.#timers.has('repeat')) this.#scheduleRepeat();
     return !signals.some((signal) => this.#unsent.has(signal));
@@ -477,11 +481,15 @@ export class Negotiation {
                      () => this.#transmitOutstanding());
   }
 
+  get #mayHaveExited() {
+    return this.#isPeerAway || this.#timers.has('proof');
+  }
+
   /** @param {AuroraError} error why a description was not sent */
   #isFatal(error) {
-    /* A peer that is unregistered as soon as its path fails has left or crashed. One that is merely
-     * offline expires later, and may return. */
-    if (this.state === 'interrupted') return error.code === 'unknown-peer' && !this.#hasProbedPeer;
+    /* A peer that exits loses its path and its WebSocket together, and is then unregistered. One
+     * that is merely offline expires too, but its node needs 20 s to give up its WebSocket. */
+    if (this.state === 'interrupted') return error.code === 'unknown-peer' && this.#mayHaveExited;
     if (this.state !== 'connecting' || this.#hasPath) return false;
     /* The node has waited for the recipient's connection before each 503. */
     return !isNodeFault(error) || (error.status === 503 && this.#sendError?.status === 503);
@@ -540,7 +548,8 @@ export class Negotiation {
       if (connectionState === 'failed') this.#endWithoutPath();
     } else if (this.state === 'connected') {
       this.state = 'interrupted';
-      this.#hasProbedPeer = false;
+      this.#isPeerAway = false;
+      this.#timers.set('proof', PROOF_MS, () => {});
       this.#timers.set('path', RECOVERY_MS, () => this.#endWithoutPath());
       if (connectionState === 'connecting') this.#scheduleRestart(); /* one is under way */
       else this.restart();

@@ -35,6 +35,11 @@ const FEATURES = ['messages', 'streams', 'requests', 'load', 'candidates'];
 /** Returns what this client supports, as fields of its message in the first round. */
 export const announcement = () => ({ compression: supportedCompression(), features: FEATURES });
 
+/** Returns true if a node has waited in vain for the connection of a signal's recipient. Other
+ * causes of status 503 lie with the nodes.
+ * @param {import('../base/error.js').AuroraError | null} error */
+export const isPeerAway = (error) => error?.status === 503 && /not connected/.test(error.message);
+
 /** @param {Signal} signal */
 export const candidatesOf = ({ candidate = [] }) => [candidate].flat();
 

@@ -90,9 +90,12 @@ export class Subscriptions extends Emitter {
   }
 
   async #openSocket() {
-    const socket = await this.nodes.socketFor('groups');
-    if (socket) return socket;
-    throw await this.nodes.noSocket('groups');
+    for (;;) {
+      const socket = await this.nodes.socketFor('groups');
+      if (socket) return socket;
+      const error = await this.nodes.noSocket('groups');
+      if (!this.nodes.allowAttempt()) throw error;
+    }
   }
 
   /** Rejoins all groups through another node after the connection has broken.

@@ -246,6 +246,11 @@ export class Registration {
     await this.#open();
     await this.startHeartbeat();
     await this.#until(() => this.#isPlaced);
+    while (!this.socket && this.#nodes.allowAttempt()) {
+      this.#isPlaced = false;
+      this.#lose();
+      await this.#until(() => this.#isPlaced);
+    }
     if (this.socket) return this.socket;
     throw await this.#nodes.noSocket('messages');
   }
@@ -493,7 +498,7 @@ export class Registration {
         await this.#make(socket, !retries);
         if (retries) this.#nodes.retried();
         else if (!socket) this.#nodes.refused();
-        if (!retries) await (socket ? lost : this.#beat(signal));
+        if (!retries) await (socket ? lost : this.#beat(signal, lost));
         if (socket && !signal.aborted) this.#noteLease();
         failures = 0;
       } catch (error) {
@@ -511,17 +516,17 @@ export class Registration {
   }
 
   /** Sends heartbeats over plain HTTP until it is time to try a WebSocket again.
-   * @param {AbortSignal} signal */
-  async #beat(signal) {
-    while (!signal.aborted && !this.#nodes.mayOpen) {
+   * @param {AbortSignal} signal @param {Promise<unknown>} lost resolves if reach() needs one now */
+  async #beat(signal, lost) {
+    while (!signal.aborted && this.#isPlaced && !this.#nodes.mayOpen) {
       const { heartbeatMs, ttlSeconds } = this.#description;
       const usualMs = Math.min(heartbeatMs, (ttlSeconds * 1000) / 3) * (1 - EARLY * Math.random());
       /* Without a WebSocket, the peer gets no messages and outlives its page. So do not postpone
        * the next attempt until a heartbeat is due. */
       const ms = Math.min(usualMs, this.#nodes.mayOpenInMs + 1);
       this.#beatAt = Date.now() + ms;
-      await pause(ms, signal);
-      if (!signal.aborted) await this.heartbeat();
+      await Promise.race([pause(ms, signal), lost]);
+      if (!signal.aborted && this.#isPlaced) await this.heartbeat();
     }
   }
 

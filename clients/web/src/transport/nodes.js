@@ -86,6 +86,9 @@ export class Nodes extends Emitter {
   #refusedUntil = 0;
   #hasTimedOut = false; /* the last attempt to open a WebSocket got no response from some node */
   #hasRetried = false; /* retried() has been called since a WebSocket was last opened */
+  #hasHttpWorked = false; /* after a failed WebSocket, and until one opens or all nodes fail */
+  #isBlocked = false; /* a WebSocket has failed although HTTP had worked before it */
+  #isAttemptDue = false; /* from allowAttempt() until the next attempt has ended */
 
   /**
    * @param {string | string[]} given
@@ -250,6 +253,7 @@ export class Nodes extends Emitter {
         leftMs -= error.code === 'timeout' ? allowedMs : Math.min(Date.now() - began, allowedMs);
       }
     }
+    this.#hasHttpWorked = false;
     throw last;
   }
 
@@ -262,6 +266,7 @@ export class Nodes extends Emitter {
 
   /** Milliseconds until `mayOpen` becomes true. */
   get mayOpenInMs() {
+    if (this.#isAttemptDue) return 0;
     return this.#attempts.hasSocket ? 0 : Math.max(0, this.#refusedUntil - Date.now());
   }
 
@@ -319,6 +324,7 @@ export class Nodes extends Emitter {
     if (this.tokenFile) await this.tokenFile.read();
     this.#hasTimedOut = false;
     if (!this.mayOpen) return null;
+    const followsHttp = this.#hasHttpWorked;
     if (this.#spreadMs > 0 && !this.#attempts.hasSocket)
       await pause(Math.random() * this.#spreadMs, signal);
     const socket = await this.#tryNodes();
@@ -326,9 +332,11 @@ export class Nodes extends Emitter {
     if (socket) this.#pageCount = 0;
     this.#timeoutCount = this.#hasTimedOut && !socket ? this.#timeoutCount + 1 : 0;
     this.#spreadMs = spreadMs(this.#pageCount, this.#timeoutCount);
+    this.#isBlocked = followsHttp && !socket;
+    this.#isAttemptDue = false;
     if (!socket) return null;
     this.#refusals = this.#refusedUntil = 0;
-    this.#hasRetried = false;
+    this.#hasRetried = this.#hasHttpWorked = false;
     this.answered(socket.endpoint);
     if (signal.aborted) socket.close();
     if (!socket.isOpen) return null;
@@ -389,14 +397,21 @@ export class Nodes extends Emitter {
   /** Records that the second attempt begins. HTTP has overtaken the first, which must be stuck. */
   retried() {
     this.#attempts.cancel();
-    this.#hasRetried = true;
+    this.#hasRetried = this.#hasHttpWorked = true;
   }
 
   /** Records that HTTP works but WebSockets do not, and postpones the next attempt. */
   refused() {
+    this.#hasHttpWorked = true;
     if (!this.mayOpen) return;
     const ms = Math.min(REFUSED_MIN_MS * 2 ** this.#refusals++, REFUSED_MAX_MS);
     this.#refusedUntil = Date.now() + ms;
+  }
+
+  /** Allows another attempt at once and returns true, unless WebSockets are proven to be blocked.
+   * A refusal before HTTP has worked is no proof, because the node may have been restarting. */
+  allowAttempt() {
+    return this.#isAttemptDue = !this.#isBlocked;
   }
 
   /** Returns an error that explains why no WebSocket could be opened.
