@@ -120,7 +120,7 @@ for (const atOnce of [1, 2, 3, 40])
     /* A simulated round trip takes up to 200 ms. */
     for (const ms of [10000, 20000, 40000]) scene.addWorker(ms);
     let left = 120;
-    const loop = async (pool) => { while (left-- > 0) await pool.request(left); };
+    const loop = async (pool) => { while (left-- > 0) await pool.request(0, { timeout: 1e6 }); };
     const pools = range(3).map(() => scene.addPool());
     const { error, ms } = await scene.settle(
       Promise.all(pools.flatMap((pool) => range(atOnce).map(() => loop(pool)))), 2e6);
@@ -141,6 +141,29 @@ testPool('a worker that always fails attracts neither a batch nor new pages', as
   assert.equal(scene.runs.length, 24);
 });
 
+testPool("others' bad requests do not take a good worker from a pool", async (scene) => {
+  const fast = scene.addWorker(10, { handler: ({ data }) => (data === 'bad' ? fail() : data) });
+  scene.addWorker(1000);
+  const pool = await warmPool(scene), other = scene.addPool([fast.id]);
+  for (let i = 0; i < 3; i++) await scene.settle(other.request('bad'));
+  assert.equal((await scene.settle(pool.request(1))).value.peerId, fast.id);
+  for (let i = 0; i < 2; i++) await scene.settle(pool.request('bad'));
+  assert.notEqual((await scene.settle(pool.request(1))).value.peerId, fast.id);
+  await scene.advance(16000);
+  assert.equal((await scene.settle(pool.request(1))).value.peerId, fast.id);
+});
+
+testPool('a pool in use finds a faster worker, and a batch uses six', async (scene) => {
+  range(3).forEach(() => scene.addWorker(1000));
+  const pool = await warmPool(scene), fast = scene.addWorker(10);
+  for (let i = 0; i < 40; i++) await scene.settle(pool.request(i));
+  assert.equal(scene.runs.at(-1).peerId, fast.id);
+  range(10).forEach(() => scene.addWorker(1000));
+  const other = scene.addPool();
+  await scene.settle(batch(other, 100));
+  assert.equal(callsOf(other), 6);
+});
+
 testPool('the only worker keeps serving after failures, which are not repeated', async (scene) => {
   scene.addWorker(0, { handler: fail });
   const pool = scene.addPool();
@@ -153,8 +176,13 @@ testPool('the only worker keeps serving after failures, which are not repeated',
 testPool('200 pages hold a few calls each, and all 200 workers get work', async (scene) => {
   const workers = range(200).map(() => scene.addWorker(1000));
   const pools = range(200).map(() => scene.addPool());
-  assert.ifError((await scene.settle(Promise.all(pools.map((pool) => batch(pool, 10))))).error);
-  assert.ok(Math.max(...pools.map(callsOf)) <= 6);
+  const results = [];
+  for (let round = 0; round < 6; round++) {
+    results.push(scene.track(Promise.all(pools.map((pool) => batch(pool, 2)))));
+    await scene.advance(35000);
+    assert.ok(Math.max(...pools.map(callsOf)) <= 6);
+  }
+  assert.ok(results.every(({ value }) => value));
   if (process.env.SHOW) console.log(workers.filter((worker) => countOf(scene, worker) === 0).length);
   assert.equal(workers.filter((worker) => countOf(scene, worker) === 0).length, 0);
 });
@@ -165,7 +193,8 @@ testPool('a small request takes two round trips, and calls are reused', async (s
   await scene.settle(pool.request(0));
   await scene.advance(5000);
   const { size } = scene.world.connections;
-  const channel = await scene.settle(pool.host.page.calls.connect(scene.runs[0].peerId, {}));
+  const [{ peerId }] = scene.runs, { calls } = pool.host.page;
+  const channel = await scene.settle(calls.connect(peerId, { label: 'a', timeout: 9000 }));
   await scene.settle(channel.value.request(0));
   const direct = await scene.settle(channel.value.request(0));
   for (let i = 0; i < 20; i++) assert.ok((await scene.settle(pool.request(i))).ms <= 2 * direct.ms);
@@ -192,7 +221,7 @@ testPool('a request that finds all workers full fails with busy, without a run',
   await nextRunner(scene);
   const { error, ms } = await scene.settle(scene.addPool().request(1));
   assert.deepEqual([error.code, scene.runs.length], ['busy', 1]);
-  assert.ok(ms >= 30000 && ms < 40000, `${ms}`);
+  assert.ok(ms >= 30000 && ms <= 31500, `${ms}`);
 });
 
 testPool('restarting three workers in turn fails no request', async (scene) => {

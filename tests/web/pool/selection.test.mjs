@@ -34,6 +34,10 @@ test('a worker without a history counts as the fastest', () => {
   assert.equal(namesOf({ a: { durationMs: 0 }, b: { durationMs: 0 } }, 4), 'aabb');
 });
 
+test('a worker without a history wins a tie', () => {
+  assert.equal(namesOf({ a: { bias: 1.1 }, b: { durationMs: null, bias: 1.2 } }, 1), 'b');
+});
+
 test('the bias decides between similar workers only', () => {
   assert.equal(namesOf({ a: { bias: 1.2 }, b: { durationMs: 105 } }, 1), 'b');
   assert.equal(namesOf({ a: { bias: 1.2 }, b: { durationMs: 150 } }, 1), 'a');

@@ -17,11 +17,11 @@ export const SMALL_MAX_BYTES = 32 << 10;
  * @property {() => void} [onSent] called when the last byte of large data goes to the channel
  */
 
-/** Data that is copied now, and can be sent later, several times. */
+/** Data that is already copied, and can be sent several times. */
 export class EncodedData {
-  /** @param {unknown} data @param {unknown} description */
-  constructor(data, description) {
-    this.payload = encodePayload(data, description);
+  /** @param {Payload} payload */
+  constructor(payload) {
+    this.payload = payload;
   }
 }
 

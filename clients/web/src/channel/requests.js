@@ -24,11 +24,36 @@ const TIMEOUT_MS = 120000;
  */
 
 /** Checks the arguments, and copies the data. @param {unknown} data @param {Options} options */
-function prepare(data, options) {
+export function prepare(data, options) {
   checkOptions(options, 'description', 'timeout', 'maxBytes');
   const { timeout } = options;
   return { timeoutMs: timeout === Infinity ? timeout : msOf('timeout', timeout, TIMEOUT_MS),
            maxBytes: maxBytesOf(options), payload: encodePayload(data, options.description) };
+}
+
+/** Returns a generator that throws all errors from its reads, and whose return() cancels at once.
+ * @template Prepared, Part @param {() => Prepared} prepareNow
+ * @param {(prepared: Prepared, leaving: AbortSignal) => AsyncGenerator<Part>} read
+ * @returns {AsyncGenerator<Part, void>} */
+export function partsOf(prepareNow, read) {
+  const leaving = new AbortController(), prepared = (async () => prepareNow())();
+  prepared.catch(() => {}); /* the first read throws it */
+  const parts = (async function* readAll() {
+    try {
+      yield* read(await prepared, leaving.signal);
+    } catch (error) {
+      if (!leaving.signal.aborted) throw error;
+    } finally {
+      leaving.abort();
+    }
+  })();
+  /* A generator's own return() would first wait for a pending read. */
+  const finish = parts.return.bind(parts);
+  parts.return = (value) => {
+    leaving.abort();
+    return finish(value);
+  };
+  return parts;
 }
 
 /** The rule: a request is sent once, and ends with its reply or an error. A caller that gives up
@@ -74,28 +99,13 @@ export class Requests {
    * @param {Channel} channel @param {unknown} data @param {Options} options
    * @returns {AsyncGenerator<Reply>} */
   parts(channel, data, options) {
-    const leaving = new AbortController();
-    const prepared = (async () => prepare(data, options))();
-    prepared.catch(() => {}); /* the first read throws it */
-    const exchange = async () => this.#exchange(channel, await prepared, options, leaving.signal);
-    const parts = (async function* read() {
-      try {
-        const result = await exchange();
-        if (!(result instanceof PartReader)) yield result;
-        else yield* result.read((part) => ({ data: part.data, description: part.description }));
-      } catch (error) {
-        if (!leaving.signal.aborted) throw error;
-      } finally {
-        leaving.abort();
-      }
-    })();
-    /* A generator's own return() would first wait for a pending read. */
-    const finish = parts.return.bind(parts);
-    parts.return = (/** @type {void} */ value) => {
-      leaving.abort();
-      return finish(value);
-    };
-    return parts;
+    /** @param {ReturnType<typeof prepare>} prepared @param {AbortSignal} leaving */
+    const exchange = (prepared, leaving) => this.#exchange(channel, prepared, options, leaving);
+    return partsOf(() => prepare(data, options), async function* read(prepared, leaving) {
+      const result = await exchange(prepared, leaving);
+      if (!(result instanceof PartReader)) yield result;
+      else yield* result.read((part) => ({ data: part.data, description: part.description }));
+    });
   }
 
   /** Resolves with a plain reply, or with the reader of a stream as soon as that has begun.

@@ -11,6 +11,8 @@ import { PoolWorker } from './worker.js';
 /* How many useful calls a pool seeks, and how many it may have if those are all busy. */
 const CALLS = 3;
 const CALLS_MAX = 6;
+/* A pool in use also tries a further worker this often, which may be new or faster. */
+const EXPLORE_MS = 30000;
 const TICK_MS = 500;
 /* How old the list of members may be when a call is wanted, and if no call is useful. */
 const LIST_MS = 5000;
@@ -41,6 +43,7 @@ export class Dispatcher {
   /** Those whose answers the current round lacks. @type {Set<PoolWorker>} */
   #awaited = new Set();
   #hasReply = false;
+  #calledAt = 0;
   #environment;
   #members;
   #timers;
@@ -60,7 +63,9 @@ export class Dispatcher {
   /** @param {Ticket} ticket */
   add(ticket) {
     const waiting = this.#waiting;
-    ticket.countedAt = this.#environment.timers.now();
+    const now = this.#environment.timers.now();
+    /* The time until a prompt refusal counts as waiting. */
+    if (now - ticket.countedAt > 2 * TICK_MS) ticket.countedAt = now;
     waiting.splice(waiting.findLastIndex(({ order }) => order < ticket.order) + 1, 0, ticket);
     if (!this.#timers.has('tick')) this.#timers.set('tick', TICK_MS, () => this.#tick());
     this.#ask();
@@ -80,7 +85,7 @@ export class Dispatcher {
 
   #tick() {
     const now = this.#environment.timers.now();
-    const isServed = this.#all.some(({ runs }) => runs.size > 0);
+    const isServed = this.#all.some(({ isServing }) => isServing);
     this.#waiting = this.#waiting.filter((ticket) => {
       const ms = now - ticket.countedAt;
       ticket.countedAt = now;
@@ -92,7 +97,7 @@ export class Dispatcher {
       return !isOver;
     });
     this.#hasReply = false;
-    if (!isServed && this.#waiting.length === 0) return;
+    if (this.#waiting.length === 0 && this.#all.every(({ runs }) => runs.size === 0)) return;
     this.#timers.set('tick', TICK_MS, () => this.#tick());
     for (const worker of this.#all) worker.watch();
     this.#ask();
@@ -155,7 +160,8 @@ export class Dispatcher {
   #callMore() {
     for (;;) {
       const workers = this.#all, useful = workers.filter(({ isUseful }) => isUseful);
-      if (useful.length >= CALLS && !useful.every(({ isFull }) => isFull)) return;
+      const explores = this.#environment.timers.now() - this.#calledAt >= EXPLORE_MS;
+      if (!explores && useful.length >= CALLS && !useful.every(({ isFull }) => isFull)) return;
       const spare = workers.find((one) =>
         one.isOpen && !one.isUseful && !one.isFailing && one.runs.size === 0);
       if (workers.length >= CALLS_MAX && !spare) return;
@@ -189,6 +195,7 @@ export class Dispatcher {
       },
     });
     this.#workers.set(member.id, worker);
+    this.#calledAt = this.#environment.timers.now();
   }
 
   close() {

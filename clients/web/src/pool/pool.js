@@ -6,13 +6,12 @@
 import { AuroraError, invalid } from '../base/error.js';
 import { msOf, onAbort } from '../base/timers.js';
 import { EncodedData } from '../channel/payload.js';
+import { partsOf, prepare } from '../channel/requests.js';
 import { checkOptions } from '../channel/transfer_protocol.js';
-import { maxBytesOf } from '../channel/transfer_receiver.js';
 import { Dispatcher } from './dispatcher.js';
 import { Members } from './members.js';
 
 const WAIT_MS = 30000;
-const TIMEOUT_MS = 120000;
 const RUNS_MAX = 3;
 /* An upload that ends each worker which receives it must not go on for ever. */
 const CUTS_MAX = 10;
@@ -40,10 +39,6 @@ const abortedError = () => new AuroraError('aborted', 'the request was cancelled
 const lostError = (peerId, cause) => new AuroraError(
   'lost', `${peerId}: the worker was lost, and may have run the request`, { peerId, cause });
 
-/** @param {string} field @param {unknown} value @param {number} standard */
-const limitOf = (field, value, standard) =>
-  (value === Infinity ? value : msOf(field, value, standard));
-
 /** @implements {PublishedPool} */
 export class Pool {
   #closing = new AbortController();
@@ -63,13 +58,13 @@ export class Pool {
   /** Checks the options, and copies the data. @param {unknown} data @param {Options} options */
   #prepare(data, options) {
     checkOptions(options, 'description', 'timeout', 'maxBytes', 'repeat', 'wait');
-    const { repeat = false, wait, description, ...rest } = options;
+    const { repeat = false, wait, ...rest } = options;
     if (typeof repeat !== 'boolean') throw invalid('repeat', 'must be true or false');
-    maxBytesOf(options);
-    const timeoutMs = limitOf('timeout', options.timeout, TIMEOUT_MS);
-    const place = { order: ++this.#lastOrder, waitedMs: 0, unservedMs: 0, countedAt: 0, timeoutMs,
-                    waitMs: limitOf('wait', wait, Math.min(WAIT_MS, timeoutMs)) };
-    return { encoded: new EncodedData(data, description), repeat, place, options: rest };
+    const { timeoutMs, payload } = prepare(data, rest);
+    const waitMs = wait === Infinity ? wait : msOf('wait', wait, Math.min(WAIT_MS, timeoutMs));
+    const place = { order: ++this.#lastOrder, waitMs, timeoutMs, waitedMs: 0, unservedMs: 0,
+                    countedAt: -Infinity };
+    return { encoded: new EncodedData(payload), repeat, place, options: rest };
   }
 
   /** Waits for a worker, and adds the run to it.
@@ -82,7 +77,7 @@ export class Pool {
         fail: reject,
         start: (/** @type {PoolWorker} */ worker) => {
           forgetSignal();
-          worker.runs.add(run);
+          worker.startRun(run);
           resolve(worker);
         },
       });
@@ -146,20 +141,10 @@ export class Pool {
     return /** @type {Reply} */ (value);
   }
 
-  /** @param {unknown} data @param {Options} [options] @returns {AsyncIterableIterator<Reply>} */
+  /** @param {unknown} data @param {Options} [options] */
   parts(data, options = {}) {
-    const leaving = new AbortController();
-    const parts = this.#run(this.#prepare(data, options), true, leaving.signal);
-    /* A generator's own return() would wait for a pending next(). */
-    return {
-      [Symbol.asyncIterator]() { return this; },
-      next: () => parts.next().catch((error) =>
-        (leaving.signal.aborted ? parts.return() : Promise.reject(error))),
-      return: () => {
-        leaving.abort();
-        return parts.return();
-      },
-    };
+    return partsOf(() => this.#prepare(data, options),
+                   (request, leaving) => this.#run(request, true, leaving));
   }
 
   close() {

@@ -40,7 +40,8 @@ export function plan(workers, waitingCount) {
   const shares = workers.map((worker) => ({ worker, count: 0 })), chosen = [];
   /** @param {typeof shares[0]} share */
   const finishOf = ({ worker: { bias, durationMs, ahead, concurrency }, count }) =>
-    bias * Math.max(1, durationMs ?? leastMs) * turnsOf(ahead + count, concurrency);
+    (durationMs === null ? 1 : bias) * Math.max(1, durationMs ?? leastMs)
+      * turnsOf(ahead + count, concurrency);
   for (let i = 0; i < Math.min(waitingCount, LOOKAHEAD); i++) {
     if (shares.every(({ worker, count }) => count >= worker.room)) break;
     const best = shares.reduce((one, other) => (finishOf(other) < finishOf(one) ? other : one));

@@ -52,8 +52,10 @@ export class PoolWorker {
   isFresh = false;
   isAsking = false;
   isDead = false;
-  /** Aborting one cancels an unfinished request. @type {Set<AbortController>} */
-  runs = new Set();
+  /** What cancels each unfinished request, and from when the request counts as accepted.
+   * @type {Map<AbortController, number>} */
+  runs = new Map();
+  /** Since the last request that has failed. */
   #replyCount = 0;
   #roundTripMs = Infinity;
   /** When the oldest unanswered question was asked. */
@@ -110,8 +112,13 @@ export class PoolWorker {
     return this.#exclusion || this.load?.refusal || (this.#timers.has('rest') ? 'busy' : '');
   }
 
+  /** Other callers' bad requests do not count against a worker that serves this pool. */
   get isFailing() {
-    return (this.load?.failures ?? 0) >= FAILURES_MAX;
+    return this.#replyCount === 0 && (this.load?.failures ?? 0) >= FAILURES_MAX;
+  }
+
+  get isServing() {
+    return [...this.runs.values()].some((acceptedAt) => acceptedAt <= this.#now);
   }
 
   /** True if it should be able to serve a request sooner or later. */
@@ -203,10 +210,16 @@ export class PoolWorker {
     });
   }
 
+  /** A full queue will probably refuse the request. @param {AbortController} run */
+  startRun(run) {
+    this.runs.set(run, this.#now + (this.load?.refusal ? PING_MS : 0));
+  }
+
   /** @param {AbortController} run @param {'replied' | 'refused' | 'failed'} result */
   endRun(run, result) {
     this.runs.delete(run);
     if (result === 'refused') this.#timers.set('rest', REFUSED_MS, () => {});
+    if (result === 'failed') this.#replyCount = 0;
     if (result === 'replied') {
       this.#replyCount++;
       this.#timers.clear('rest');
@@ -235,7 +248,7 @@ export class PoolWorker {
     if (!this.isDead) return;
     this.close(new AuroraError('unavailable',
                                `${this.id} is silent, and the site cannot reach it either`));
-    for (const run of this.runs) run.abort();
+    for (const run of this.runs.keys()) run.abort();
   }
 
   /** @param {Error & {code?: string}} [error] */
