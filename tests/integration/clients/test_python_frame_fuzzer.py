@@ -25,7 +25,8 @@ ODD = [
     *("[" * depth + "]" * depth for depth in (*range(900, 1000, 9), 20_000)),
 ]  # fmt: skip
 FRAMES = ["request", "reply", "error", "cancel", "message", "done", "too-large", "goodbye",
-          "piece", "discard", "progress", "dropped", "load", "load-reply"]  # fmt: skip
+          "piece", "discard", "progress", "dropped", "load", "load-reply",
+          "part", "part", "end", "more"]  # fmt: skip
 CONTROLS = ["offer", "offer", "accept", "accept", "done", "cancel", "too-large", "close"]
 DATA = [b"", b"1", b"{", b"\xff", b"NaN", b'"\\ud800"', b"[" * 30_000, bytes(10), bytes(70_000)]
 
@@ -35,7 +36,8 @@ def fields(rng, kinds, **more):
         "type": f'"{rng.choice(kinds)}"', "id": rng.randint(1, 4), "description": "[1]",
         "json": rng.choice(["true", "false"]), "limit": 5, "message": '"text"', "reason": '"text"',
         "code": rng.choice(['"failed"', '"busy"', '"too-large"']),
-        "size": rng.choice([0, 1, 10, 256 << 20, 2**53 - 1]), **more,
+        "size": rng.choice([0, 1, 10, 256 << 20, 2**53 - 1]), "seq": rng.randrange(3),
+        "window": rng.choice([1, 2000, 2**53 - 1]), "bytes": rng.choice([0, 2000]), **more,
     }  # fmt: skip
     if "load-reply" in valid["type"]:
         valid = {"type": valid["type"], "id": valid["id"], "refusal": "null", "duration": 1.5,
@@ -60,7 +62,16 @@ def hostile_message(rng, is_frame):
 
 
 async def echo(request):
-    return request.data
+    return repeat(request.data) if request.description and request.data else request.data
+
+
+async def repeat(data):
+    for _ in range(3):
+        yield data
+
+
+async def read_all(parts):
+    return [part async for part in parts]
 
 
 async def run_hostile_call(rng, handler):
@@ -70,6 +81,7 @@ async def run_hostile_call(rng, handler):
     call.join(room)
     files = MockChannel("files")
     call.link.accept(files)
+    call.link.accept(call.parts)
     closed = AuroraLinkError("closed", "unavailable")
     parent, incoming, outgoing = MockChannel("parent"), MockChannel("1"), MockChannel("1")
     transfers = Transfers("peer", lambda *_, **__: outgoing)
@@ -79,6 +91,8 @@ async def run_hostile_call(rng, handler):
     channel = types.SimpleNamespace(_transfer_error=lambda: closed)
     operations = [
         lambda data: call.requests.sender.send(channel, encode_payload(data), 600, 100, None),
+        lambda data: read_all(
+            call.requests.sender.parts(channel, encode_payload(data), 600, 100, None)),
         lambda data: room.send(data, "member", True, None, None),
         lambda _: receiver.receive(100, None),
         lambda _: call.requests.load.ask(channel),
@@ -88,7 +102,7 @@ async def run_hostile_call(rng, handler):
              for _ in range(12)]  # fmt: skip
     for _ in range(STEPS):
         await settle(rng.randrange(4))
-        lanes = [call.small, call.small, call.small, files]
+        lanes = [call.small, call.small, call.small, files, call.parts]
         raw = rng.choice([*lanes, call.large, call.replies, incoming, outgoing])
         raw.emit("message", hostile_message(rng, (raw in lanes) != (rng.random() < 0.05)))
     await settle()
@@ -115,6 +129,10 @@ async def test_honest_caller_is_served_whatever_another_one_sends(seed, monkeypa
                 seen.add(result.code)
                 assert len(str(result).encode()) < 5000
         honest.request(b"%d" % number)
+        for _ in range(3):  # a stream without credit keeps its place for 30 s
+            await settle(30)
+            for one in (*recent, call):
+                one.pass_seconds(31)
         await settle(30)
         assert honest.small.sent[-1].endswith(b"\n%d" % number)
         assert call.reason is None  # the parsers have let nothing through that raises
@@ -126,7 +144,7 @@ async def test_honest_caller_is_served_whatever_another_one_sends(seed, monkeypa
         call.end()
     await settle()
     assert handler.queue.held_count == 0
-    assert seen >= {"reply", "failed", "too-large", "done", "cancelled", "busy"}
+    assert seen >= {"reply", "end", "timeout", "failed", "too-large", "done", "cancelled", "busy"}
     assert not [one for one in caplog.records if one.name == "asyncio"]
 
 

@@ -67,12 +67,6 @@ async def last_frame(call, number=1):
     return header
 
 
-def pass_seconds(call, count):
-    for incoming in list(call.requests._caller.unfinished.values())[:1] * count:
-        incoming.writer._timer.cancel()
-        incoming.writer._check()
-
-
 class Endless:
     """Generators that record what happens to them."""
 
@@ -227,7 +221,7 @@ async def test_paused_reader_keeps_its_place_only_while_nobody_waits(serve, riva
     call = serve(endless.asynchronous, queue=int(rival == "waiting"), window=2000)
     other = MockCall(call.handler)
     await settle(20)
-    pass_seconds(call, 100)
+    call.pass_seconds(100)
     call.send({"type": "more", "id": 1, "bytes": 1})
     for _ in range(31):
         assert set(call.outcomes.values()) == {"part"}
@@ -235,7 +229,7 @@ async def test_paused_reader_keeps_its_place_only_while_nobody_waits(serve, riva
             other.send({"type": "load", "id": 1})
         else:
             other.request(b"", window=1)
-        pass_seconds(call, 1)
+        call.pass_seconds(1)
     assert (await last_frame(call))["code"] == "timeout"
     await until(lambda: endless.is_closed)
     other.end()
@@ -251,7 +245,7 @@ async def test_slow_generator_is_not_taken_for_a_paused_reader(serve):
     await settle(20)
     call.send({"type": "more", "id": 1, "bytes": frames(call)[0][2]})
     call.request(b"")
-    pass_seconds(call, 100)
+    call.pass_seconds(100)
     assert call.outcomes == {1: "part"}
     call.end()
     await settle()
@@ -330,3 +324,22 @@ async def test_joining_for_a_caller_without_a_window_is_limited(serve, kind):
     endless = Endless("x" * (1 << 20))
     header = await last_frame(serve(getattr(endless, kind), window=None))
     assert (header["code"], endless.count, endless.is_closed) == ("failed", 9, True)
+
+
+# --- Cleaning up ---
+
+
+@pytest.mark.parametrize("error", [asyncio.CancelledError, ValueError])
+async def test_exception_in_finally_does_not_cost_the_handler_its_place(serve, error):
+    async def untidy(_):
+        try:
+            while True:
+                yield 1
+        finally:
+            raise error
+
+    call = serve(untidy, window=1)
+    await settle(20)
+    call.send({"type": "cancel", "id": 1})
+    await settle(20)
+    assert call.handler.queue.held_count == 0

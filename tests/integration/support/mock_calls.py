@@ -78,6 +78,13 @@ class MockCall:
         self.link.close()
         self.requests.close()
 
+    def pass_seconds(self, count):
+        """Runs the checks that the streams to this caller make each second."""
+        for incoming in list(self.requests._caller.unfinished.values()) * count:
+            if incoming.writer is not None and not incoming.writer._timer.cancelled():
+                incoming.writer._timer.cancel()
+                incoming.writer._check()
+
     def send(self, header, data=b""):
         self.small.emit("message", json.dumps(header).encode() + b"\n" + data)
 

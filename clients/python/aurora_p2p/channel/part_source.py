@@ -67,6 +67,8 @@ class _AsyncSource(PartSource):
                 close = getattr(one, "aclose", None) or getattr(one, "close", None)
                 if close is not None and inspect.isawaitable(closing := close()):
                     await closing
+            except asyncio.CancelledError:
+                pass  # its `finally` has awaited a task that it had cancelled
             except Exception:
                 log.exception(CLOSING_FAILED)
 
