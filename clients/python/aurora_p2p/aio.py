@@ -256,6 +256,7 @@ class AsyncAuroraP2PClient(Hearer):
         handler: gets a Request, and returns a JSON value, a buffer, or Transfer(data, description).
             A plain function runs in a thread, and a coroutine function in the event loop. If it
             raises an exception, the caller gets the message, and the traceback is logged here.
+            To stream the reply, use a generator, or return an iterator or an async iterable.
         concurrency: how many requests of all callers are handled at once.
         queue: how many further requests may wait. Callers take turns. If the queue is full, the
             caller that holds most of it gets the code "busy".
