@@ -22,7 +22,7 @@ CALLS_USEFUL, CALLS_MAX = 3, 6
 LIST_VALID_S, LIST_RETRY_S = 5.0, 1.0
 TICK_S = 0.5
 # How long the other workers may take once the first has reported its load.
-GRACE_MIN_S, GRACE_DEFAULT_S, GRACE_MAX_S = 0.01, 0.05, 1.0
+GRACE_MIN_S, GRACE_DEFAULT_S, GRACE_MAX_S = 0.01, 0.05, 0.5
 FINDINGS_MAX = 3  # workers that an error describes
 
 
@@ -66,6 +66,8 @@ class Dispatcher(Changing):
             raise closed_error()
         assigned = ticket.assigned = asyncio.get_running_loop().create_future()
         ticket.since = now_s() - ticket.waited_s
+        if self._is_overdue(ticket, is_served := self._is_served):  # it has only been refused
+            raise self._unavailable_error(is_served)
         bisect.insort(self._tickets, ticket)
         self._wake()
         if self._running is None or self._running.done():
@@ -98,20 +100,20 @@ class Dispatcher(Changing):
             timer.cancel()
 
     async def _run(self) -> None:
+        for worker in self._workers.values():
+            worker.loaded_at = -math.inf  # it may have gone since the last request
         try:
             while self._tickets:
                 self._add_calls()
                 await self._collect_loads()
                 self._is_due = False
                 self._add_calls()
-                is_served = any(one.unfinished for one in self._workers.values())
+                is_served = self._is_served
                 self._assign()
                 self._expire(is_served)
                 await self._wait(lambda: self._is_due or not self._tickets, TICK_S)
         except Exception as error:  # or the requests would wait for ever
-            self._fail_all(lambda: error)  # noqa: F821 (called at once)
-        for worker in self._workers.values():
-            worker.loaded_at = -math.inf
+            self._fail_all(error)
 
     # --- Calls ---
 
@@ -125,7 +127,9 @@ class Dispatcher(Changing):
         age_s = now_s() - self._members.listed_at
         if age_s >= (LIST_VALID_S if useful else LIST_RETRY_S) and self._listing is None:
             self._listing = spawn(self._list(), self._tasks)
-        spare = [one for one in called if not one.is_useful and not one.unfinished]
+        # A failing worker stays as the last resort, and a slow call gets its full time to open.
+        spare = [one for one in called
+                 if one.is_open and not (one.is_useful or one.is_failing or one.unfinished)]
         call_count = len(called)
         for worker in self._uncalled()[:count]:
             if call_count < CALLS_MAX:
@@ -162,7 +166,7 @@ class Dispatcher(Changing):
                 self._members.forget(peer_id)
         error = self._members.error
         if isinstance(error, AuroraRefused) and not (error.may_succeed_elsewhere or self._workers):
-            self._fail_all(lambda: error)  # such as a token without the permission `read`
+            self._fail_all(error)  # such as a token without the permission `read`
         self._wake()
 
     # --- Assigning workers ---
@@ -174,7 +178,7 @@ class Dispatcher(Changing):
         if any(one.is_willing and not one.is_failing for one in workers):
             workers = [one for one in workers if not one.is_failing]
         found = [(one, candidate) for one in workers if (candidate := one.candidate())]
-        return [pair for pair in found if pair[0].load and not pair[0].load.refusal] or found
+        return [pair for pair in found if not pair[1].is_refusing] or found
 
     async def _collect_loads(self) -> None:
         """Waits for all open calls, but only briefly once a worker could take a request."""
@@ -209,35 +213,44 @@ class Dispatcher(Changing):
     def _waited_s(self, ticket: Ticket) -> float:
         return now_s() - max(ticket.since, self.progressed_at)
 
-    def _expire(self, is_served: bool) -> None:
+    @property
+    def _is_served(self) -> bool:
+        return any(one.unfinished for one in self._workers.values())
+
+    def _is_overdue(self, ticket: Ticket, is_served: bool) -> bool:
         """Behind the pool's own requests, a request may wait as long as in a worker's queue."""
+        return self._waited_s(ticket) >= (ticket.timeout_s if is_served else ticket.wait_s)
+
+    def _expire(self, is_served: bool) -> None:
         if now_s() - self._expired_at < TICK_S / 2:
             return
         self._expired_at = now_s()
         for ticket in self._tickets:
-            if self._waited_s(ticket) >= (ticket.timeout_s if is_served else ticket.wait_s):
+            if self._is_overdue(ticket, is_served):
                 ticket.assigned.set_exception(self._unavailable_error(is_served))
         self._tickets = [one for one in self._tickets if not one.assigned.done()]
 
     def _unavailable_error(self, is_served: bool) -> AuroraLinkError:
         errors = [error for one in self._workers.values() if (error := one.finding)]
         is_busy = is_served or any(getattr(error, "code", None) == "busy" for error in errors)
+        errors.sort(key=lambda error: getattr(error, "code", None) != "unsupported")
+        more = f"and {len(errors) - FINDINGS_MAX} more" if len(errors) > FINDINGS_MAX else ""
         findings = ["the workers are busy with earlier requests" if is_served else "",
-                    self._members.findings, self._members.error, *errors[:FINDINGS_MAX]]
+                    self._members.findings, self._members.error, *errors[:FINDINGS_MAX], more]
         text = "; ".join(str(one) for one in findings if one) or "none was found in time"
         error = AuroraLinkError(f"no worker is available: {text}", "busy" if is_busy else "nobody")
         error.__cause__ = self._members.error
         return error
 
-    def _fail_all(self, error: Callable[[], Exception]) -> None:
+    def _fail_all(self, error: Exception) -> None:
         waiting, self._tickets = self._tickets, []
         for ticket in waiting:
             if not ticket.assigned.done():
-                ticket.assigned.set_exception(error())
+                ticket.assigned.set_exception(error)
 
     def close(self) -> None:
         self.is_closed = True
-        self._fail_all(closed_error)
+        self._fail_all(closed_error())
         for task in self._tasks:
             task.cancel()
         for worker in self._workers.values():

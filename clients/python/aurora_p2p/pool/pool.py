@@ -9,11 +9,11 @@ from typing import Any, AsyncGenerator, Callable, Coroutine, NamedTuple
 
 from ..base.errors import AuroraArgumentError, AuroraLinkError
 from ..base.loop import now_s
-from ..channel.channel import REQUEST_TIMEOUT_S, Channel
+from ..channel.channel import REQUEST_TIMEOUT_S, Channel, _check_request_options
 from ..channel.payload import Payload, encode_payload
 from ..channel.reply_parts import ReplyParts
-from ..channel.transfer_messages import OnProgress, Transfer, check_on_progress
-from ..channel.transfer_receiver import MAX_BYTES, check_max_bytes
+from ..channel.transfer_messages import OnProgress, Transfer
+from ..channel.transfer_receiver import MAX_BYTES
 from ..registry.arguments import seconds
 from .dispatcher import Dispatcher, Ticket, closed_error
 from .site import Site
@@ -21,6 +21,7 @@ from .worker import REST_REFUSED_S, Worker
 
 WAIT_S = 30.0
 RUNS_MAX = 3  # with `repeat`, so that a request that crashes its worker cannot crash all of them
+CUTS_MAX = 10  # an upload that ends each worker which receives it must not go on for ever
 NOT_STARTED = ("busy", "no-handler", "unsupported")
 FINAL = ("failed", "too-large", "timeout")
 
@@ -58,13 +59,14 @@ class Pool:
     def request(
         self, data: Any, *, description: Any = None, timeout: float = REQUEST_TIMEOUT_S,
         max_bytes: float = MAX_BYTES, on_progress: OnProgress = None, repeat: bool = False,
-        wait: float = WAIT_S,
+        wait: float | None = None,
     ) -> Coroutine[Any, Any, PoolReply]:
         """Like Channel.request(), but the reply also has its worker's `peer_id`. A request that
         was refused, or never sent, moves to another worker. Cancel the task to cancel the request.
 
         repeat: whether a request may run again, up to three times in all, if its worker is lost.
-        wait: how many seconds to wait for a worker that takes the request.
+        wait: how many seconds to wait for a worker that takes the request. Default: 30, or
+            `timeout` if that is less.
 
         Raises AuroraLinkError, whose `code` is "nobody" or "busy" if no worker has run the request,
         "lost" or "drain-timeout" if one may have, or "failed", "too-large", "timeout" or "aborted".
@@ -78,7 +80,7 @@ class Pool:
     def parts(
         self, data: Any, *, description: Any = None, timeout: float = REQUEST_TIMEOUT_S,
         max_bytes: float = MAX_BYTES, on_progress: OnProgress = None, repeat: bool = False,
-        wait: float = WAIT_S,
+        wait: float | None = None,
     ) -> ReplyParts[PoolReply]:
         """Like Channel.parts(), with the options and errors of request(). Once a part has been
         delivered, the request is never repeated."""
@@ -92,13 +94,13 @@ class Pool:
 
     def _prepare(
         self, data: Any, description: Any, timeout: float, max_bytes: float,
-        on_progress: OnProgress, repeat: bool, wait: float,
+        on_progress: OnProgress, repeat: bool, wait: float | None,
     ) -> _Request:
-        for name, value in (("timeout", timeout), ("wait", wait)):
-            if value != math.inf:
-                seconds(name, value)
-        check_max_bytes(max_bytes)
-        check_on_progress(on_progress)
+        _check_request_options(timeout, max_bytes, on_progress)
+        if wait is None:
+            wait = min(WAIT_S, timeout)
+        elif wait != math.inf:
+            seconds("wait", wait)
         if not isinstance(repeat, bool):
             raise AuroraArgumentError(f"repeat: must be True or False, not {repeat!r}")
         payload = encode_payload(data, description)
@@ -108,21 +110,21 @@ class Pool:
     async def _run(self, request: _Request, send: Send) -> AsyncGenerator[PoolReply, None]:
         """The rule: a request goes to a further worker only if the last one cannot have started
         it, or with `repeat`, and never after a part was delivered."""
-        dispatcher, run_count = self._dispatcher, 0
+        dispatcher = self._dispatcher
         if not dispatcher.is_closed:
             self._site.check()
+        attempts = _Attempts(request)
         while True:
             worker = await dispatcher.acquire(request.ticket)
-            attempt = _Attempt(request.payload)
             try:
                 if worker.channel is None or not worker.is_open:
                     continue
-                parts = send(worker.channel, attempt.payload, request.ticket.timeout_s,
+                parts = send(worker.channel, attempts.start(), request.ticket.timeout_s,
                              request.max_bytes, request.on_progress)
                 async with contextlib.AsyncExitStack() as stack:
                     stack.push_async_callback(parts.aclose)
                     async for part in parts:
-                        attempt.has_part, dispatcher.progressed_at = True, now_s()
+                        attempts.has_part, dispatcher.progressed_at = True, now_s()
                         yield PoolReply(part.data, part.description, worker.peer_id)
                         if dispatcher.is_closed:
                             raise closed_error()
@@ -132,35 +134,43 @@ class Pool:
             except AuroraLinkError as cause:
                 if dispatcher.is_closed:
                     raise closed_error() from None
-                if attempt.has_not_started(cause):
+                if cause.code in NOT_STARTED and not attempts.has_part:
                     worker.rest(cause, REST_REFUSED_S)
                     continue
                 if cause.code != "timeout":
                     dispatcher.progressed_at = now_s()
-                error, run_count = _error_of_run(worker, cause), run_count + 1
-                may_repeat = request.repeat and run_count < RUNS_MAX and not attempt.has_part
-                if error.code in FINAL or not may_repeat:
-                    raise error
-                request.ticket.waited_s = 0
+                if not attempts.may_follow(cause):
+                    raise _error_of_run(worker, cause)
             finally:
                 dispatcher.release(worker)
 
 
-class _Attempt:
-    """Collects the evidence of whether a worker may have started a request."""
+class _Attempts:
+    """Counts how often a request may have run."""
 
-    def __init__(self, payload: Payload) -> None:
+    def __init__(self, request: _Request) -> None:
         self.has_part = False
+        self._request = request
+        self._is_sent = False
+        self._run_count = self._cut_count = 0
+
+    def start(self) -> Payload:
+        payload = self._request.payload
         self._is_sent = not payload.is_large
-        self.payload = payload._replace(on_sent=self._note_sent)
+        return payload._replace(on_sent=self._note_sent)
 
     def _note_sent(self) -> None:
         self._is_sent = True
 
-    def has_not_started(self, error: AuroraLinkError) -> bool:
+    def may_follow(self, error: AuroraLinkError) -> bool:
+        """Counts an attempt that was not refused. Returns True if another one may follow."""
         if self.has_part or error.code in FINAL:
             return False
-        return error.code in NOT_STARTED or not self._is_sent
+        if not self._is_sent:
+            self._cut_count += 1
+            return self._cut_count < CUTS_MAX
+        self._run_count += 1
+        return self._request.repeat and self._run_count < RUNS_MAX
 
 
 def _error_of_run(worker: Worker, cause: AuroraLinkError) -> AuroraLinkError:

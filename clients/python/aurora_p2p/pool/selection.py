@@ -6,6 +6,10 @@ from __future__ import annotations
 import math
 from typing import NamedTuple, Sequence
 
+DURATION_MIN_S = 0.001
+LOOKAHEAD = 1000  # waiting requests that a plan considers, which bounds its work
+QUEUED_MAX = 32  # of our requests at one worker, whose queue by default has 64 places
+
 
 class Candidate(NamedTuple):
     concurrency: int
@@ -14,26 +18,34 @@ class Candidate(NamedTuple):
     bias: float  # keeps callers from all choosing the same one of equal workers
     round_trip_s: float
     unfinished: int  # our requests at the worker
-    limit: int  # of `unfinished`
+    reply_count: int  # of the current call
+    is_refusing: bool  # its queue is full
 
 
 def expected_finish_s(duration_s: float, queued: int, concurrency: int) -> float:
     return duration_s * (1 + max(0, queued + 1 - concurrency) / concurrency)
 
 
+def _room(worker: Candidate, duration_s: float) -> int:
+    """Returns how many requests the worker may get now: enough to last the two round trips from a
+    reply to the next request, and at first little more than it runs at once."""
+    needed = worker.concurrency * (1 + math.floor(2 * worker.round_trip_s / duration_s))
+    queued = min(needed, 1 + worker.reply_count, max(QUEUED_MAX, worker.concurrency))
+    room = worker.concurrency + queued - worker.unfinished
+    return min(room, 1) if worker.is_refusing else room
+
+
 def plan(candidates: Sequence[Candidate], waiting_count: int) -> list[int]:
     """Returns the index of the candidate for each request to send now, from the oldest on.
 
-    The rule: each waiting request is planned for the worker that would finish it first. A worker
-    is sent only enough of them to stay busy for two round trips. The others stay in the pool,
-    where a better worker can still get them, and a lost one cannot take them along.
+    The rule: each waiting request is planned for the worker that would finish it first. Those
+    beyond its room stay in the pool, where a better worker can still get them.
     """
-    least_s = min((one.duration_s for one in candidates if one.duration_s), default=1.0)
-    durations_s = [one.duration_s or least_s for one in candidates]
-    rooms = [
-        min(one.limit, one.concurrency * (2 + math.floor(2 * one.round_trip_s / duration_s)))
-        - one.unfinished for one, duration_s in zip(candidates, durations_s)
-    ]
+    known_s = [one.duration_s for one in candidates if one.duration_s is not None]
+    least_s = min(known_s, default=1.0)  # a worker without a history counts as the fastest
+    durations_s = [max(DURATION_MIN_S, least_s if one.duration_s is None else one.duration_s)
+                   for one in candidates]
+    rooms = [_room(one, duration_s) for one, duration_s in zip(candidates, durations_s)]
     planned = [0] * len(candidates)
 
     def finish_s(index: int) -> float:
@@ -42,7 +54,7 @@ def plan(candidates: Sequence[Candidate], waiting_count: int) -> list[int]:
         return one.bias * expected_finish_s(durations_s[index], queued, one.concurrency)
 
     chosen = []
-    for _ in range(waiting_count):
+    for _ in range(min(waiting_count, LOOKAHEAD)):
         if all(count >= room for count, room in zip(planned, rooms)):
             break
         best = min(range(len(candidates)), key=finish_s)

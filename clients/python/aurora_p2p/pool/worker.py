@@ -119,12 +119,10 @@ class Worker:
         if (load is None or now_s() - self.loaded_at > LOAD_VALID_S or self._awaits_lookup
                 or self.is_resting or not self.is_willing):
             return None
-        # The limit grows with each reply, because the duration may be that of other requests.
-        limit = load.concurrency + 1 + self.reply_count
-        if load.refusal == "busy":
-            limit = min(limit, self.unfinished + 1)
-        return Candidate(load.concurrency, load.ahead + self._uncounted(load), load.duration_s,
-                         self._bias, self._round_trip_s, self.unfinished, limit)
+        return Candidate(
+            load.concurrency, load.ahead + self._uncounted(load), load.duration_s, self._bias,
+            self._round_trip_s, self.unfinished, self.reply_count, load.refusal is not None,
+        )
 
     @property
     def finding(self) -> AuroraError | None:
