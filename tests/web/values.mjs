@@ -50,12 +50,13 @@ const LOST = [
   () => new Map([['a', 1]]), () => new Set([1]), () => new WeakMap(), () => /a/,
   () => runInNewContext('new Map([[1, 2]])'), () => Object.assign(new Error('a'), { code: 1 }),
   () => new Secret(), () => Object.create({ inherited: 1 }), () => new URLSearchParams('a=1'),
-  () => new Headers({ a: '1' }), () => [1].values(), () => (function* () { yield 1; })(),
+  () => new Headers({ a: '1' }),
   () => () => 1, () => Symbol('a'), () => 1n, () => NaN, () => -Infinity, () => Object(NaN),
   () => ({ toJSON: () => new Set([1]) }), () => nested(70, new Set([1])), cycle,
   /* Some routes send, await or stream these, but never within JSON. */
   ...[() => new ArrayBuffer(1), () => new SharedArrayBuffer(1), () => Float32Array.of(1),
       () => new DataView(new ArrayBuffer(1)), () => new Blob(['a']), () => Promise.resolve(1),
+      () => [1].values(), () => (function* () { yield 1; })(),
       () => (async function* () { yield 1; })(), () => new ReadableStream(),
       () => Readable.from(['a']), () => new Response('a')].map((create) => () => [create()]),
 ];

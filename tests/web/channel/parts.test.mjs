@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* parts.test.mjs - tests streamed replies in simulated time */
 import assert from 'node:assert/strict';
+import { createReadStream } from 'node:fs';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
 import { askLoad } from '../../../clients/web/src/channel/load.js';
@@ -17,6 +18,7 @@ const testScene = (title, play) => testSlowScene(title, (scene) => {
   scene.world.packetsPerTick = 500;
   return play(scene);
 });
+const parseHeader = (frame) => JSON.parse(Buffer.from(frame).toString().split('\n', 1)[0]);
 const dataOf = ({ parts }) => parts.map(({ data }) => data);
 
 /** Streams `item` without end, except to the request 'plain'. Returns what the generator did. */
@@ -82,6 +84,22 @@ testScene('parts of any size keep their order and descriptions', async (scene) =
   assert.deepEqual(result.parts, [
     ...sizes.map((size, index) => ({ data: bytesOf(size, index).buffer, description: { index } })),
     { data: null, description: null }, { data: 'x'.repeat(100000), description: null }]);
+});
+
+testScene('generators that run together may share a buffer', async ({ anna, handle, advance }) => {
+  const buffer = bytesOf(1);
+  let resolve;
+  const promise = new Promise((done) => { resolve = done; });
+  function* generate(value) {
+    for (let count = 0; count < 3; count++) yield buffer.fill(value);
+  }
+  handle(({ data }) => promise.then(() => generate(data)), { concurrency: 2 });
+  const results = [request(anna, 1), request(anna, 2)];
+  await advance(1000);
+  resolve();
+  await advance(1000);
+  assert.deepEqual(results.map(({ reply }) => [...Buffer.from(reply.data)]),
+                   [[1, 1, 1], [2, 2, 2]]);
 });
 
 testScene('a Blob is a part', async ({ anna, handle, advance }) => {
@@ -179,6 +197,9 @@ testScene('an error follows the parts before it', async ({ anna, handle, advance
   await advance(20000);
   assert.deepEqual([result.parts.length, result.error.message, joined.error.code, logged.length],
                    [2, 'worker: broken', 'failed', 2]);
+  const small = anna.owner.channels.find(({ label }) => label === 'small');
+  assert.deepEqual(small.arrived.map(parseHeader).filter(({ type }) => type === 'error')
+    .map(({ seq }) => seq), [10, 10]);
 });
 
 testScene('an end or error that overtakes the parts waits for them', async (scene) => {
@@ -329,6 +350,13 @@ testScene('a stream keeps its place until its finally has run', async (scene) =>
   assert.equal(next.parts.length, 1);
 });
 
+test('a file that is cancelled before it turns out to be missing ends no program', async () => {
+  const stream = createReadStream(new URL('missing', import.meta.url));
+  const closed = new Promise((resolve) => stream.on('close', resolve));
+  await readSource(sourceOf(stream), assert.fail, AbortSignal.abort(), { now: () => 0 });
+  await closed;
+});
+
 test('a producer that never waits gives the event loop its turns', async () => {
   const events = [];
   const timers = { now: () => 6 * events.length, defer: (run) => run(events.push('turn')) };
@@ -363,7 +391,30 @@ testSlowScene('tokens and files use separate channels, and files take turns', as
   assert.deepEqual(small.arrived.map((frame) => parseHeader(frame).type), ['part', 'end']);
 });
 
-const parseHeader = (frame) => JSON.parse(Buffer.from(frame).toString().split('\n', 1)[0]);
+testScene('a burst of tiny parts leaves the channel for messages free', async (scene) => {
+  serveEndless(scene, 1);
+  await pausedReader(scene);
+  const small = scene.anna.owner.channels.find(({ label }) => label === 'small');
+  assert(small.arrived.reduce((sum, { byteLength }) => sum + byteLength, 0) < 32768);
+});
+
+testScene('a reader returns credit within a second, also while it computes', async (scene) => {
+  serveEndless(scene, 1);
+  const iterator = await pausedReader(scene), { clock } = scene.world;
+  const small = scene.anna.twin.owner.channels.find(({ label }) => label === 'small');
+  const countCredits = () => small.arrived.filter((one) => parseHeader(one).type === 'more').length;
+  await scene.advance(5000);
+  await iterator.next();
+  await iterator.next();
+  await scene.advance(1500);
+  assert.equal(countCredits(), 3);
+  for (let count = 0; count < 4; count++) {
+    clock.now += 1000; /* no timer fires */
+    await iterator.next();
+  }
+  await scene.advance(1500);
+  assert.equal(countCredits(), 7);
+});
 
 for (const [what, frames] of Object.entries({
   'more than its credit': Array.from({ length: 5000 }, (_, seq) => [{ seq: seq + 1 }]),

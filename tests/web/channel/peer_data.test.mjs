@@ -43,6 +43,15 @@ const ROUTES = {
     });
     return (await settle(toBen.request(null))).data;
   },
+  async 'a part'({ ben, toBen, settle }, value) {
+    ben.room.handleRequests(function* generate() {
+      queueMicrotask(() => overwrite(value));
+      yield value;
+    });
+    const parts = toBen.parts(null), { value: { data } } = await settle(parts.next());
+    await settle(parts.next());
+    return data;
+  },
 };
 
 for (const [name, route] of Object.entries(ROUTES))

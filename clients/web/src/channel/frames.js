@@ -12,7 +12,7 @@ export const FRAME_MAX_BYTES = 64 << 10;
 export const PART_OVERHEAD_BYTES = 1024;
 export const ERROR_MAX_CHARS = 1000;
 const REASON_MAX_CHARS = 200;
-const ERROR_CODES = ['no-handler', 'busy', 'too-large', 'timeout', 'drain-timeout'];
+const ERROR_CODES = ['no-handler', 'busy', 'too-large', 'drain-timeout'];
 const REFUSALS = ['no-handler', 'draining', 'unhealthy'];
 
 const decoder = new TextDecoder();
@@ -63,7 +63,8 @@ const parseLoad = ({ refusal = null, concurrency, held, own, ahead, duration, fa
 function parseHeader(fields) {
   const { type, id, json, code, message, limit, size, seq, window, bytes } = fields ?? {};
   if (typeof type !== 'string' || !(type === 'streams' || Number.isSafeInteger(id))) return null;
-  const knownCode = ERROR_CODES.includes(code) ? code : 'failed';
+  const isKnown = ERROR_CODES.includes(code) || (code === 'timeout' && countOf(seq) !== null);
+  const knownCode = isKnown ? code : 'failed';
   return { type, id: type === 'streams' ? 0 : id, json: json === true, code: knownCode,
            message: typeof message === 'string' ? message.slice(0, ERROR_MAX_CHARS) : knownCode,
            limit: countOf(typeof limit === 'number' && Math.floor(limit)) ?? 0,

@@ -21,7 +21,9 @@ export function sourceOf(value) {
   return {
     next: () => iterator.next(),
     close() {
-      if (value.pipe) value.destroy?.(); /* the iterator of a Node.js stream would wait for data */
+      /* The iterator of a Node.js stream would wait for data. A late error must not end the
+       * program, as that of a file that turns out to be missing. */
+      if (value.pipe) value.on?.('error', () => {}).destroy?.();
       return iterator.return?.();
     },
   };
@@ -34,13 +36,16 @@ export function sourceOf(value) {
 export async function readSource(source, consume, signal, { now, defer }) {
   let interrupt = () => {}, turnAt = now(), isDone = false;
   const forgetSignal = onAbort(signal, () => interrupt());
+  /** Promise.race() with one lasting promise would keep every item in memory.
+   * @param {Promise<any>} promise */
+  const unlessAborted = (promise) => new Promise((resolve, reject) => {
+    interrupt = () => resolve(null);
+    promise.then(resolve, reject);
+  });
   try {
     while (!signal.aborted) {
-      /* Promise.race() with one lasting promise would keep every item in memory. */
-      const step = await new Promise((resolve, reject) => {
-        interrupt = () => resolve(null);
-        Promise.resolve(source.next()).then(resolve, reject);
-      });
+      /* During a needless `await`, another stream could overwrite a shared buffer. */
+      const next = source.next(), step = next?.then ? await unlessAborted(next) : next;
       if (signal.aborted || (isDone = step.done)) return;
       await consume(step.value);
       if (now() - turnAt <= TURN_MS) continue;
