@@ -9,6 +9,7 @@ from asyncio import sleep
 
 import pytest
 
+import mock_pool_site
 from mock_pool_site import UPLOAD_S, MockSite, MockWorker, now
 from mock_room_members import simulated
 from aurora_p2p import AsyncAuroraP2PClient, AuroraArgumentError, AuroraError, AuroraLinkError
@@ -231,14 +232,51 @@ async def test_pool_adds_calls_only_while_its_workers_are_full():
 
 
 @simulated
-async def test_200_callers_hold_few_calls_and_use_all_200_workers():
+async def test_pool_in_use_finds_a_faster_worker_that_joins_later():
+    site = MockSite(1, 1, 1)
+    pool = site.pool()
+    await batch(pool, 6)
+    fast = MockWorker(site, 0.1)
+    while now() < 40:
+        reply = await pool.request(1)
+    assert reply.peer_id == fast.id
+
+
+@simulated
+async def test_failures_of_other_callers_count_only_once_ours_fail_too():
+    site = MockSite(0.1, 1)
+    pool, [fast, slow] = site.pool(), site.listed
+    await batch(pool, 8)
+    fast.failures = 5
+    assert (await pool.request(1)).peer_id == fast.id
+    fast.error = "failed"
+    for _ in range(2):
+        await failure(pool.request(2))
+    assert (await pool.request(3)).peer_id == slow.id
+
+
+@simulated
+async def test_batch_at_full_workers_fails_after_wait(monkeypatch):
+    """On a slow link, some request is always on its way to a refusal."""
+    monkeypatch.setattr(mock_pool_site, "ONE_WAY_S", 0.2)
+    site = MockSite(*[1] * 6)
+    for worker in site.listed:
+        worker.refusal = "busy"
+    assert {one.code for one in await batch(site.pool(), 20)} == {"busy"} and now() < 34
+
+
+@simulated
+async def test_200_callers_hold_few_calls_and_use_all_200_workers(monkeypatch):
     """Each caller picks at random, so a single burst may miss a worker or two."""
-    site = MockSite(*[1.0] * 200)
+    monkeypatch.setattr(mock_pool_site, "CONNECT_S", 0.01)
+    site = MockSite(*[0.1] * 200)
     pools = [site.pool() for _ in range(200)]
-    for pause_s in (0, 62):
-        await sleep(pause_s)
-        await asyncio.gather(*(batch(pool, 6) for pool in pools))
+    for _ in range(3):
+        await asyncio.gather(*(batch(pool, 4) for pool in pools))
         assert max(len(site.open_calls(pool)) for pool in pools) <= 6
+        for channel in site.channels:
+            channel.close()
+        await sleep(4)
     assert all(one.started for one in site.listed)
 
 

@@ -86,8 +86,8 @@ class MockChannel:
             self.steps.discard(task)
             task.cancel()
 
-    async def travel(self, seconds=ONE_WAY_S):
-        await asyncio.sleep(seconds)
+    async def travel(self, seconds=None):
+        await asyncio.sleep(seconds or ONE_WAY_S)
         await self.worker.awake()
 
     async def _ask_load(self):

@@ -19,8 +19,10 @@ from .site import Site
 from .worker import REST_FAILED_S, Worker
 
 CALLS_USEFUL, CALLS_MAX = 3, 6
+EXPLORE_S = 30.0  # a pool in use tries a further worker this often, which may be new or faster
 LIST_VALID_S, LIST_RETRY_S = 5.0, 1.0
 TICK_S = 0.5
+PROMPT_REFUSAL_S = 1.0  # a longer time at a worker does not count as waiting for one
 # How long the other workers may take once the first has reported its load.
 GRACE_MIN_S, GRACE_DEFAULT_S, GRACE_MAX_S = 0.01, 0.05, 0.5
 FINDINGS_MAX = 3  # workers that an error describes
@@ -33,8 +35,8 @@ class Ticket:
     number: int
     wait_s: float = field(compare=False)
     timeout_s: float = field(compare=False)
-    waited_s: float = field(default=0.0, compare=False)  # before it was last assigned
-    since: float = field(default=0.0, compare=False)
+    since: float = field(default=0.0, compare=False)  # the start of its wait
+    assigned_at: float | None = field(default=None, compare=False)
     assigned: asyncio.Future[Worker] = field(init=False, compare=False)
 
 
@@ -55,7 +57,7 @@ class Dispatcher(Changing):
         self._running: asyncio.Task[None] | None = None
         self._listing: asyncio.Task[None] | None = None
         self._is_due = False  # another round should start
-        self._expired_at = -math.inf
+        self._expired_at = self._called_at = -math.inf
 
     def ticket(self, wait_s: float, timeout_s: float) -> Ticket:
         return Ticket(next(self._numbers), wait_s, timeout_s)
@@ -64,10 +66,14 @@ class Dispatcher(Changing):
         """Waits for a worker, which must be passed to release(). Raises AuroraError."""
         if self.is_closed:
             raise closed_error()
-        assigned = ticket.assigned = asyncio.get_running_loop().create_future()
-        ticket.since = now_s() - ticket.waited_s
+        if ticket.assigned_at is None:
+            ticket.since = now_s()
+        elif (away_s := now_s() - ticket.assigned_at) > PROMPT_REFUSAL_S:
+            ticket.since += away_s
         if self._is_overdue(ticket, is_served := self._is_served):  # it has only been refused
             raise self._unavailable_error(is_served)
+        assigned: asyncio.Future[Worker] = asyncio.get_running_loop().create_future()
+        ticket.assigned = assigned
         bisect.insort(self._tickets, ticket)
         self._wake()
         if self._running is None or self._running.done():
@@ -121,7 +127,8 @@ class Dispatcher(Changing):
         """Keeps CALLS_USEFUL calls, and adds one at a time while all their workers are full."""
         called = [one for one in self._workers.values() if one.has_call]
         useful = [one for one in called if one.is_useful]
-        count = max(CALLS_USEFUL - len(useful), int(all(one.is_full for one in useful)))
+        wants_more = now_s() - self._called_at >= EXPLORE_S or all(one.is_full for one in useful)
+        count = max(CALLS_USEFUL - len(useful), int(wants_more))
         if not count:
             return
         age_s = now_s() - self._members.listed_at
@@ -141,6 +148,7 @@ class Dispatcher(Changing):
             else:
                 break
             worker.call()
+            self._called_at = now_s()
 
     def _uncalled(self) -> list[Worker]:
         """Returns the members to call, in random order, but those with an error last."""
@@ -204,22 +212,20 @@ class Dispatcher(Changing):
         for ticket, index in zip(self._tickets, chosen):
             worker = candidates[index][0]
             worker.unfinished += 1
-            ticket.waited_s = self._waited_s(ticket)
+            ticket.since, ticket.assigned_at = max(ticket.since, self.progressed_at), now_s()
             ticket.assigned.set_result(worker)
         del self._tickets[:len(chosen)]
 
     # --- Giving up ---
 
-    def _waited_s(self, ticket: Ticket) -> float:
-        return now_s() - max(ticket.since, self.progressed_at)
-
     @property
     def _is_served(self) -> bool:
-        return any(one.unfinished for one in self._workers.values())
+        return any(one.is_serving for one in self._workers.values())
 
     def _is_overdue(self, ticket: Ticket, is_served: bool) -> bool:
         """Behind the pool's own requests, a request may wait as long as in a worker's queue."""
-        return self._waited_s(ticket) >= (ticket.timeout_s if is_served else ticket.wait_s)
+        waited_s = now_s() - max(ticket.since, self.progressed_at)
+        return waited_s >= (ticket.timeout_s if is_served else ticket.wait_s)
 
     def _expire(self, is_served: bool) -> None:
         if now_s() - self._expired_at < TICK_S / 2:

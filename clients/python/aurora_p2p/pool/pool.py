@@ -137,6 +137,7 @@ class Pool:
                 if cause.code in NOT_STARTED and not attempts.has_part:
                     worker.rest(cause, REST_REFUSED_S)
                     continue
+                worker.reply_count = 0
                 if cause.code != "timeout":
                     dispatcher.progressed_at = now_s()
                 if not attempts.may_follow(cause):

@@ -18,7 +18,7 @@ class Candidate(NamedTuple):
     bias: float  # keeps callers from all choosing the same one of equal workers
     round_trip_s: float
     unfinished: int  # our requests at the worker
-    reply_count: int  # of the current call
+    reply_count: int  # since its last failure
     is_refusing: bool  # its queue is full
 
 

@@ -51,7 +51,7 @@ class Worker:
         self.load: Load | None = None
         self.loaded_at = -math.inf
         self.unfinished = 0  # our requests
-        self.reply_count = 0
+        self.reply_count = 0  # since its last failure
         self.used_at = -math.inf
         self._site, self._members = site, members
         self._on_change, self._is_needed = on_change, is_needed
@@ -91,7 +91,15 @@ class Worker:
 
     @property
     def is_failing(self) -> bool:
-        return self.load is not None and self.load.failures >= FAILURES_MAX
+        """Other callers' bad requests do not count against a worker that serves this pool."""
+        failures = 0 if self.load is None or self.reply_count else self.load.failures
+        return failures >= FAILURES_MAX
+
+    @property
+    def is_serving(self) -> bool:
+        """True if it has a request of ours, other than one that it will probably refuse."""
+        load = self.load
+        return self.unfinished > 0 and (load is None or load.refusal is None or load.own > 0)
 
     @property
     def is_willing(self) -> bool:
@@ -119,8 +127,9 @@ class Worker:
         if (load is None or now_s() - self.loaded_at > LOAD_VALID_S or self._awaits_lookup
                 or self.is_resting or not self.is_willing):
             return None
+        bias = 1 if load.duration_s is None else self._bias  # so that a new worker gets a history
         return Candidate(
-            load.concurrency, load.ahead + self._uncounted(load), load.duration_s, self._bias,
+            load.concurrency, load.ahead + self._uncounted(load), load.duration_s, bias,
             self._round_trip_s, self.unfinished, self.reply_count, load.refusal is not None,
         )
 
