@@ -24,8 +24,8 @@ pytestmark = [pytest.mark.extended("needs root, aiortc and Chromium"),
 FILE = os.urandom(5_000_000)  # more than the caller's window
 CONNECT = """
 const { DiscoveryClient } = await import('/clients/web/aurora.js');
-const client = await DiscoveryClient.create({ endpoints: [%r], peerId: 'page', address: 'browser' });
-window.client = client;
+const client = window.client = await DiscoveryClient.create(
+  { endpoints: [%r], peerId: 'page', address: 'browser' });
 await client.startHeartbeat();
 window.channel = await client.connect('worker');
 """
@@ -123,9 +123,8 @@ async def collect(parts):
 
 async def test_page_and_python_stream_to_each_other(cluster, tmp_path):
     async with serving(cluster) as worker, calling_page(worker, tmp_path / "page") as evaluate:
-        first = ["\u00e9", [1]]
-        assert await evaluate(READ) == [
-            [first, ["b", None]], [first, "failed"], list(hashlib.sha256(FILE).digest())]  # fmt: skip
+        first, digest = ["\u00e9", [1]], list(hashlib.sha256(FILE).digest())
+        assert await evaluate(READ) == [[first, ["b", None]], [first, "failed"], digest]
         await worker.wait_closed()
 
         await evaluate(SERVE)

@@ -17,7 +17,7 @@ from ..registry.arguments import seconds
 from .aiortc_members import SEND_QUEUES
 from .load import TOO_OLD, Load
 from .message_link import MessageLink
-from .payload import Payload, encode_payload
+from .payload import encode_payload
 from .request_handler import DRAINING
 from .reply_parts import ReplyParts
 from .request_link import RequestLink

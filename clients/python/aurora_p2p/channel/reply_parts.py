@@ -35,7 +35,7 @@ class ReplyParts(Generic[T]):
 
     async def __anext__(self) -> T:
         if self._is_over:
-            raise StopAsyncIteration if self._is_complete else _cancelled_error()
+            raise StopAsyncIteration() if self._is_complete else _cancelled_error()
         if self._is_reading:
             raise RuntimeError("parts: another task is already waiting for the next part")
         task = asyncio.current_task()

@@ -237,9 +237,10 @@ class RequestHandler:
             if incoming.is_cancelled:
                 return None
             incoming.task = asyncio.current_task()
-            if "window" in incoming.header:
-                return await self._send_parts(incoming, result, thread)
-            return await _join_parts(incoming, result, thread)
+            if "window" not in incoming.header:
+                return await _join_parts(incoming, result, thread)
+            await self._send_parts(incoming, result, thread)
+            return None
         except PartError as error:
             return _Failure(str(error))
         except asyncio.CancelledError:
