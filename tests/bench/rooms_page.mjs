@@ -19,8 +19,9 @@ export const ways = {
   room: {
     async join(siteUrl, name) {
       this.room = await joinRoom(siteUrl, name);
-      this.room.on('message', ({ data }) => receive(data));
+      this.room.on('message', ({ data }) => this.onMessage(data));
     },
+    onMessage: receive,
     connected() { return new Promise((resolve) => this.room.on('join', () => resolve())); },
     send(data) { return this.room.send(data); },
     close() { return this.room.leave(); },
