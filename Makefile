@@ -449,6 +449,7 @@ Benchmark browsers and public sites:
   bench-rooms     measure a room's files and states, next to a bare channel (as root)
   bench-requests  measure requests over WebRTC, next to a bare channel (as root)
   bench-pools     measure the shares, failover and round trip of a pool of workers (as root)
+  bench-parts     measure streamed tokens and files, next to room.send() (as root)
   bench-relay     measure files, streams and calls that share a public site's relay (as root)
   bench-trystero  count how often Trystero connects five pages, next to its tracker (as root)
   bench-visitors  measure a public site with up to 100,000 visitors during faults (as root)
