@@ -13,7 +13,7 @@ import pytest
 
 from mock_calls import MockCall, settle
 from aurora_p2p import Transfer
-from aurora_p2p.channel import part_writer, request_handler
+from aurora_p2p.channel import part_source, part_writer, request_handler
 
 WINDOW = 4 << 20
 
@@ -281,6 +281,26 @@ async def test_cancelled_generator_keeps_its_place_until_it_has_closed_on_its_th
     assert len(threads) == 1 and threading.get_ident() not in threads
     may_end.set()
     assert (await last_frame(call, 2))["type"] == "end" and 1 not in call.outcomes
+
+
+async def test_fast_generator_that_stalls_delays_no_part_and_no_cancellation(serve, monkeypatch):
+    """Its thread is then in the middle of a batch."""
+    monkeypatch.setattr(part_source, "FAST_STEP_S", float("inf"))
+    may_continue, resumed = threading.Event(), []
+
+    def stall(_):
+        yield from range(40)
+        may_continue.wait(120)
+        yield 40
+        resumed.append(True)
+
+    call = serve(stall)
+    await until(lambda: len(frames(call)) == 40)
+    call.send({"type": "cancel", "id": 1})
+    await settle()
+    may_continue.set()
+    await until(lambda: call.handler.queue.held_count == 0)
+    assert not resumed and [int(data) for _, data, _ in frames(call)] == list(range(40))
 
 
 async def test_generator_that_swallows_its_cancellation_is_closed_at_its_next_yield(serve):

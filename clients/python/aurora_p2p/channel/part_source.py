@@ -4,18 +4,25 @@
 from __future__ import annotations
 
 import asyncio
+import collections
 import functools
 import inspect
 import io
+import time
 from collections.abc import AsyncIterable, Iterator
 from typing import Any, Awaitable, Callable
 
 from ..base.errors import log
+from ..base.loop import Changing
 from .payload import Payload, encode_payload
 from .request_threads import Lease
 from .transfer_messages import Transfer
 
 FILE_PART_BYTES = 256 * 1024  # iterating over a binary file would yield lines, of any length
+# Waking a thread costs as much as sending a token, so an iterator makes a batch of parts once that
+# many in a row were fast. A slow one must not continue yet: it may hold Python's global lock, and
+# so delay the part that it has just yielded.
+BATCH_PARTS, BATCH_MAX_BYTES, FAST_STEP_S = 32, 32 * 1024, 0.001
 CLOSING_FAILED = "closing the iterator of a reply has failed"
 
 
@@ -79,15 +86,40 @@ class _ThreadSource(PartSource):
     def __init__(self, stream: Any, description: Any) -> None:
         super().__init__(stream, description)
         self._iterator = stream
+        self._ready: collections.deque[Payload | Exception | None] = collections.deque()
+        self._batch: asyncio.Future[None] | None = None
+        self._changing, self._is_closed, self._fast_count = Changing(), False, 0
         if isinstance(stream, (io.BufferedIOBase, io.RawIOBase)):
             read: Callable[[int], Any] = getattr(stream, "read1", stream.read)
             self._iterator = iter(functools.partial(read, FILE_PART_BYTES), b"")
 
     async def next(self, thread: Lease) -> Payload | None:
-        result = await thread.run(self._step)
+        while not self._ready:
+            if self._batch is None or self._batch.done():
+                loop = asyncio.get_running_loop()
+                self._batch = thread.run(functools.partial(self._make_batch, loop))
+                self._batch.add_done_callback(lambda _: self._changing.changed())
+            await self._changing.next_change()
+        result = self._ready.popleft()
         if isinstance(result, Exception):
             raise result
         return result
+
+    def _make_batch(self, loop: asyncio.AbstractEventLoop) -> None:
+        size = 0
+        for _ in range(BATCH_PARTS):
+            if self._is_closed:
+                return
+            started_at = time.monotonic()
+            self._ready.append(part := self._step())
+            is_fast = time.monotonic() - started_at < FAST_STEP_S
+            self._fast_count = self._fast_count + 1 if is_fast else 0
+            if not isinstance(part, Payload) or self._fast_count < BATCH_PARTS:
+                return
+            if (size := size + len(part.view)) >= BATCH_MAX_BYTES:
+                return
+            if len(self._ready) == 1:  # the loop may be waiting, and the next step may be slow
+                loop.call_soon_threadsafe(self._changing.changed)
 
     def _step(self) -> Payload | Exception | None:
         try:
@@ -102,6 +134,7 @@ class _ThreadSource(PartSource):
             return failure
 
     def close(self, thread: Lease) -> asyncio.Future[None]:
+        self._is_closed = True
         return thread.run(self._close)
 
     def _close(self) -> None:
