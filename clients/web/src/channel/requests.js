@@ -49,7 +49,7 @@ export function partsOf(prepareNow, read) {
   })();
   /* A generator's own return() would first wait for a pending read. */
   const finish = parts.return.bind(parts);
-  parts.return = (value) => {
+  parts.return = (/** @type {void} */ value) => {
     leaving.abort();
     return finish(value);
   };
