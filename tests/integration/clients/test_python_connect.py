@@ -24,6 +24,7 @@ from aurora_p2p import (
     AuroraStopped,
     AuroraUnavailable,
 )
+from aurora_p2p.registry import life
 from aurora_p2p.transport.connection import Connection
 from aurora_p2p.transport.nodes import Nodes, NoWebSocket
 from aurora_p2p.transport.websocket import FRAGMENT_BYTES, WebSocket
@@ -60,6 +61,32 @@ def test_a_change_goes_over_the_connection(cluster, made):
     assert set(answer) == {"message", "peer_id", "ttl_expires"}
     record = nodes[0].get("/v1/peers/p1").json()
     assert record["metadata"] == {"n": 2} and record["home"] == "n0"
+
+
+async def test_a_health_report_does_not_overtake_the_registration(node, monkeypatch):
+    is_described, write = asyncio.Event(), life.write
+
+    async def write_slowly(nodes, wait, method, path, *rest):
+        if not is_described.is_set():
+            loop.call_soon_threadsafe(is_described.set)
+            while not state._registration.reports:
+                await asyncio.sleep(0)
+            paths.append("released")
+        elif path.endswith("/health"):
+            paths.append("health")
+        return await write(nodes, wait, method, path, *rest)
+
+    monkeypatch.setattr(life, "write", write_slowly)
+    client = AsyncAuroraP2PClient(node.url(""), "worker", 0, auto_register=False)
+    loop, state, paths = asyncio.get_running_loop(), client.sync._life, []
+    try:
+        registering = asyncio.ensure_future(client.register())
+        await is_described.wait()
+        await asyncio.gather(client.set_health("healthy"), registering)
+        assert paths == ["released", "health"]
+        assert node.get("/v1/peers/worker").json()["health"] == "healthy"
+    finally:
+        await client.close()
 
 
 def test_what_others_registered_keeps_their_words(node, made):

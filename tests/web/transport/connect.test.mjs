@@ -131,6 +131,20 @@ testOf('one timeout does not count as a blocked WebSocket, but two do', async (k
   assert.equal((await errorOf(blocked.send(blocked.peerId, 1))).code, 'no-websocket');
 });
 
+testOf('a health report does not overtake the registration', async (keep) => {
+  const client = keep(await create({ endpoints: nodes.n0 })), { fetch } = globalThis, paths = [];
+  let reporting;
+  globalThis.fetch = async (url, init) => {
+    reporting ??= client.setHealth('healthy');
+    if (!url.includes('/health')) await new Promise(setImmediate);
+    paths.push(new URL(url).pathname.split('/').at(-1));
+    return fetch(url, init);
+  };
+  await client.register().then(() => reporting).finally(() => { globalThis.fetch = fetch; });
+  assert.deepEqual(paths, ['peers', 'health']);
+  assert.equal((await client.peer(client.peerId)).health, 'healthy');
+});
+
 const FIRST_USES = {
   message: (client) => client.send(client.peerId, 1),
   group: (client) => client.publish('group', 1),

@@ -90,6 +90,7 @@ class Life:
     listens: bool = False  # the program has, or has had, a callback for messages
     _said_role: tuple[bool, int] = (False, 0)  # _role() in the last registration
     _warning: object = None  # the node's warning about the last registration
+    _registering: asyncio.Event | None = None  # set when the last registration has ended
     _address: str = ""  # address in the last registration
     _over: Connection | None = None  # connection over which the peer is registered, or None
     _loss_reason: str | None = None  # why the peer has gone, if its node has reported that
@@ -233,6 +234,13 @@ class Life:
             return None
 
     async def _say_once(self, connection: Connection | None, is_kept: bool) -> Message:
+        ended = self._registering = asyncio.Event()
+        try:
+            return await self._send_registration(connection, is_kept)
+        finally:
+            ended.set()
+
+    async def _send_registration(self, connection: Connection | None, is_kept: bool) -> Message:
         listens, jobs = self._role(is_kept and connection is not None)
         words = await self._registration.words(KEPT_TTL_S if is_kept else None, jobs)
         self._address = words["address"]
@@ -345,13 +353,17 @@ class Life:
         self._registration.written.discard(kind)
         if self.state == "ended":
             return
+        was_registered = self.state == "registered"
+        # A registration that is under way lacks the report, which must not overtake it.
+        if self._registering and not was_registered:
+            await self._registering.wait()
         try:
             await self.with_token(
                 lambda token: self._write("POST", f"{self._path}/health", report, token)
             )
             self._registration.written.add(kind)
         except AuroraRefused as error:
-            if error.status != 404 or self.state == "registered":
+            if error.status != 404 or (was_registered and self.state == "registered"):
                 raise
 
     async def renew(self) -> None:

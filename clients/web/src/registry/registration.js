@@ -92,6 +92,8 @@ export class Registration {
   #saidRole = ''; /* #role in the last registration */
   /** @type {Promise<void> | null} the registration that restate() has under way */
   #restating = null;
+  /** @type {Promise<unknown>} ends with the last registration, and never rejects */
+  #registering = Promise.resolve();
   #wait; /* the nodes that must confirm each write; undefined for the node's default */
   /** @type {{confirmed: number, unconfirmed: string[]} | null} */
   confirmation = null;
@@ -321,10 +323,12 @@ export class Registration {
     const mayGoOn = () => {
       if (signal.aborted || this.state === 'ending') throw aborted();
     };
-    const answer = await this.#description.describe((body, token) => {
+    const registering = this.#description.describe((body, token) => {
       mayGoOn();
       return this.#say(socket, body, token);
     }, this.#jobsAtOnce);
+    this.#registering = registering.catch(() => {});
+    const answer = await registering;
     mayGoOn();
     this.#saidRole = role;
     return answer;
@@ -409,12 +413,15 @@ export class Registration {
     this.#description.reports[kind] = body.maintenance === false ? {} : body;
     if (this.state === 'ended') return;
     const path = `/v1/peers/${encodeURIComponent(this.peerId)}/health`;
+    const wasRegistered = this.state === 'registered';
+    /* A registration that is under way lacks the report, which must not overtake it. */
+    if (!wasRegistered) await this.#registering;
     try {
       const headers = bearer(await this.#description.token());
       await this.#write({ method: 'POST', path, body, headers });
       this.#description.reports.written.add(body);
     } catch (error) {
-      if (error.code !== 'unknown-peer' || this.state === 'registered') throw error;
+      if (error.code !== 'unknown-peer' || (wasRegistered && this.isRegistered)) throw error;
     }
   }
 
