@@ -260,7 +260,7 @@ export class MockConnection extends Target {
   close() {
     if (this.signalingState === 'closed') return;
     /* The other side learns of this from a single packet, which may be lost. */
-    if (this.#carriesData && this.world.random() < 0.5)
+    if (this.#carriesData && (this.world.random() < 0.5 || this.page.closesReliably))
       for (const channel of this.#partner.channels) channel.finish(true);
     this.signalingState = this.connectionState = 'closed';
     this.world.connections.delete(this);
