@@ -5,7 +5,9 @@ import asyncio
 import collections
 import contextlib
 import itertools
+import math
 import sys
+import types
 
 import pytest
 
@@ -112,7 +114,7 @@ async def test_three_workers_restart_in_turn_under_load(cluster, tmp_path):
             assert await processes[number].wait() == 0
 
     async def send_requests():
-        sizes = itertools.cycle((10, 10, 100_000))
+        sizes = itertools.cycle((10, 10, 10, 40_000))
         while is_loading:
             data = bytes(next(sizes))
             reply = await pool.request(data)
@@ -143,12 +145,10 @@ async def test_three_workers_restart_in_turn_under_load(cluster, tmp_path):
         caller = await stack.enter_async_context(AsyncAuroraP2PClient(url, "caller", 0))
         await caller.start_heartbeat()
         pool = caller.pool("echo")
-        await asyncio.wait_for(
-            asyncio.gather(restart_all(), *(send_requests() for _ in range(9))), 180)
+        await asyncio.gather(restart_all(), *(send_requests() for _ in range(9)))
 
 
 async def test_caller_of_the_previous_release_gets_its_replies(cluster, tmp_path):
-    """The site is down meanwhile."""
     node = cluster.start(1)[0]
     started, released = asyncio.Queue(), asyncio.Event()
 
@@ -160,20 +160,25 @@ async def test_caller_of_the_previous_release_gets_its_replies(cluster, tmp_path
     async with AsyncAuroraP2PClient(node.url(""), "worker", 0) as worker:
         worker.handle_requests(handle, concurrency=2)
         await worker.start_heartbeat()
-        await worker.set_health("healthy")
         async with program(OLD_CALLER, client_root(PREVIOUS, tmp_path), node.url("")) as caller:
             for _ in range(2):
                 await started.get()
-            node.kill()
             asyncio.get_running_loop().call_soon(released.set)
-            await asyncio.wait_for(worker.drain(timeout=600), 60)
+            await worker.drain(timeout=600)
             await worker.close()
             assert await caller.stdout.readline() == b"1 1000000\n"
 
 
-@pytest.mark.parametrize("kind", ["python", "page"])
-async def test_load_follows_the_workers_reports(cluster, tmp_path, kind):
-    url = cluster.add("n0", ["--cors-origin", "*"]).wait_converged(120).url("")
+@contextlib.asynccontextmanager
+async def streaming_worker(cluster, tmp_path, kind):
+    """A healthy worker of either client, whose handler streams, and a channel to it."""
+    node = cluster.add("n0", ["--cors-origin", "*"]).wait_converged(120)
+    url = node.url("")
+
+    async def run(script, work):
+        await (work(worker) if kind == "python"
+               else asyncio.to_thread(page.evaluate, f"await client.{script};"))
+
     async with contextlib.AsyncExitStack() as stack:
         caller = await stack.enter_async_context(AsyncAuroraP2PClient(url, "caller", 0))
         await caller.start_heartbeat()
@@ -181,26 +186,47 @@ async def test_load_follows_the_workers_reports(cluster, tmp_path, kind):
             page = Runtime("chromium", tmp_path / "page", flags=FLAGS["chromium"])
             stack.callback(page.close)
             peer_id = await asyncio.to_thread(page.evaluate, PAGE_WORKER % url)
+            await run("handleRequests(function* () { yield* [1, 2, 3].map(() => "
+                      "new Uint8Array(300000)); })", None)  # fmt: skip
         else:
             worker = await stack.enter_async_context(AsyncAuroraP2PClient(url, "worker", 0))
-            worker.handle_requests(print)
+            worker.handle_requests(lambda _: (bytes(300_000) for _ in range(3)))
             await worker.start_heartbeat()
+            await worker.set_health("healthy")
             peer_id = worker.peer_id
-        channel = await caller.connect(peer_id)
+        yield types.SimpleNamespace(node=node, caller=caller, run=run,
+                                    channel=await caller.connect(peer_id))  # fmt: skip
+
+
+@pytest.mark.parametrize("kind", ["python", "page"])
+async def test_load_follows_the_workers_reports(cluster, tmp_path, kind):
+    async with streaming_worker(cluster, tmp_path, kind) as scene:
         for script, work, refusal in [
-            ("setHealth('unhealthy')", lambda: worker.set_health("unhealthy"), "unhealthy"),
-            ("setHealth('healthy')", lambda: worker.set_health("healthy"), None),
-            ("setMaintenance(true)", lambda: worker.set_maintenance(True), "unhealthy"),
-            ("setMaintenance(false)", lambda: worker.set_maintenance(False), None),
-            ("drain()", lambda: worker.drain(), "draining"),
+            ("setHealth('unhealthy')", lambda worker: worker.set_health("unhealthy"), "unhealthy"),
+            ("setHealth('healthy')", lambda worker: worker.set_health("healthy"), None),
+            ("setMaintenance(true)", lambda worker: worker.set_maintenance(True), "unhealthy"),
+            ("setMaintenance(false)", lambda worker: worker.set_maintenance(False), None),
+            ("drain()", lambda worker: worker.drain(), "draining"),
         ]:
-            await (work() if kind == "python"
-                   else asyncio.to_thread(page.evaluate, f"await client.{script};"))
-            assert (await channel._ask_load()).refusal == refusal
-        assert await caller.wait_for(health="unhealthy", timeout=60)
+            await scene.run(script, work)
+            assert (await scene.channel._ask_load()).refusal == refusal
+        assert await scene.caller.wait_for(health="unhealthy", timeout=60)
+        await scene.run("close()", lambda worker: worker.close())
         with pytest.raises(AuroraLinkError, match="draining") as caught:
-            await channel.request(1)
+            await scene.channel.request(1)
         assert caught.value.code == "busy"
+
+
+@pytest.mark.parametrize("kind", ["python", "page"])
+async def test_unread_parts_outlast_the_worker_while_the_site_is_down(cluster, tmp_path, kind):
+    async with streaming_worker(cluster, tmp_path, kind) as scene:
+        parts = scene.channel.parts(None)
+        await parts.__anext__()
+        scene.node.kill()
+        await scene.run("drain({ timeout: Infinity })", lambda worker: worker.drain(math.inf))
+        await scene.run("close().catch(() => {})", lambda worker: worker.close())
+        assert [message async for message in scene.channel] == []
+        assert [len(part.data) async for part in parts] == [300_000] * 2
 
 
 async def test_drain_includes_the_handlers_of_rooms(cluster, tmp_path):

@@ -23,6 +23,7 @@ from ..base.loop import spawn, wait_for
 from ..channel import load, message_link, request_link
 from ..channel.budget import Budget
 from ..channel.channel import Channel
+from ..channel.stalled_messages import deliver_stalled_messages
 from ..channel.transfers import PROTOCOL, Transfers
 from ..channel.unread import MessageQueue
 from ..messaging.signatures import Signal, is_signed, round_of, sign
@@ -222,6 +223,7 @@ class Call:
             self._connection.sctp, self._calls.changed, lambda: self._ended_by_peer(CLOSED)
         )
         self._budget.watch(self._connection.sctp)
+        deliver_stalled_messages(self._connection.sctp)
         peer_connection.tolerate_late_consent(self._connection, lambda: self._streams.chunk_count)
 
     def _describe(self, kind: str, sdp: str, number: int, **more: Any) -> None:

@@ -47,9 +47,12 @@ ACKNOWLEDGED = Workaround(
 BACKLOG = Workaround(
     "close() may lose the last messages", tuple(f"sctp.{name}" for name in SEND_QUEUES)
 )
+STALLED = Workaround("a message may stall after a lost packet", (
+    "sctp._get_inbound_stream", "sctp._inbound_streams",
+))
 WORKAROUNDS = (
     GATHERING, CHECKS, PATH, CONSENT, SHUTDOWN, CHUNKS, RESETS, STREAM_IDS, BACKLOG, REASSEMBLY,
-    ACKNOWLEDGED,
+    ACKNOWLEDGED, STALLED,
 )
 
 _missing: set[str] = set()
