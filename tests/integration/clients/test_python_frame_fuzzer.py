@@ -9,7 +9,7 @@ import types
 
 import pytest
 
-from mock_calls import MockCall, MockChannel, settle
+from mock_calls import MockCall, MockChannel, ignore_real_time, settle
 from aurora_p2p import AuroraLinkError
 from aurora_p2p.channel import request_handler
 from aurora_p2p.channel.payload import encode_payload
@@ -117,7 +117,7 @@ async def run_hostile_call(rng, handler):
 @pytest.mark.parametrize("seed", [1, 2, 3])
 async def test_honest_caller_is_served_whatever_another_one_sends(seed, monkeypatch, caplog):
     print("seed", seed)
-    monkeypatch.setattr(request_handler, "SLOW_S", float("inf"))
+    ignore_real_time(monkeypatch)
     rng, handler, seen = random.Random(seed), request_handler.RequestHandler(), set()
     handler.replace(echo, 1, 4, 256 << 20)
     honest, recent = MockCall(handler), collections.deque()

@@ -8,9 +8,9 @@ import random
 
 import pytest
 
-from mock_calls import MockCall, MockChannel, settle
+from mock_calls import MockCall, MockChannel, ignore_real_time, settle
 from aurora_p2p import AuroraLinkError, Channel, Transfer
-from aurora_p2p.channel import part_reader, part_writer, request_handler, request_sender
+from aurora_p2p.channel import part_reader, request_handler, request_sender
 
 ROUNDS, STREAMS, STEPS_MAX = 25, 4, 200_000
 WINDOW = 100_000
@@ -95,11 +95,9 @@ class Network:
 @pytest.mark.parametrize("seed", [1, 2, 3])
 async def test_reader_gets_all_parts_in_order_or_an_error(seed, monkeypatch, caplog):
     print("seed", seed)
-    monkeypatch.setattr(request_handler, "SLOW_S", float("inf"))
-    monkeypatch.setattr("aurora_p2p.channel.parts.SLOW_STEP_S", float("inf"))
+    ignore_real_time(monkeypatch)
     monkeypatch.setattr(request_sender, "WINDOW_BYTES", WINDOW)
     monkeypatch.setattr(part_reader, "CREDIT_STEP_BYTES", WINDOW // 4)
-    monkeypatch.setattr(part_writer, "CHECK_S", 1e6)
     rng, handler, endings = random.Random(seed), request_handler.RequestHandler(), set()
 
     async def handle(request):

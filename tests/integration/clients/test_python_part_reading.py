@@ -7,10 +7,15 @@ import json
 
 import pytest
 
-from mock_calls import MockCall, MockChannel, settle
+from mock_calls import MockCall, MockChannel, ignore_real_time, settle
 from aurora_p2p import AuroraLinkError, Channel
 from aurora_p2p.channel import part_reader, parts as part_rules
 from aurora_p2p.channel.request_handler import RequestHandler
+
+
+@pytest.fixture(autouse=True)
+def no_real_time(monkeypatch):
+    ignore_real_time(monkeypatch)
 
 
 class Stream(MockCall):
@@ -119,8 +124,7 @@ async def test_timeout_ends_a_silent_stream():
 # --- Credit ---
 
 
-async def test_credit_returns_only_for_what_the_program_has_read(monkeypatch):
-    monkeypatch.setattr(part_reader, "CREDIT_DELAY_S", 1e6)
+async def test_credit_returns_only_for_what_the_program_has_read():
     stream = Stream()
     async with stream.channel.parts(None) as parts:
         first = await stream.start(parts.__anext__())

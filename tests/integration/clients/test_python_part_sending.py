@@ -11,9 +11,9 @@ import threading
 
 import pytest
 
-from mock_calls import MockCall, settle
+from mock_calls import MockCall, ignore_real_time, settle
 from aurora_p2p import Transfer
-from aurora_p2p.channel import part_source, part_writer, request_handler
+from aurora_p2p.channel import part_source, request_handler
 
 WINDOW = 4 << 20
 
@@ -29,8 +29,7 @@ async def until(condition):
 @pytest.fixture
 def serve(monkeypatch):
     """Returns a function that makes a handler, and a call to it with one request."""
-    monkeypatch.setattr(request_handler, "SLOW_S", float("inf"))
-    monkeypatch.setattr(part_writer, "CHECK_S", 1e6)
+    ignore_real_time(monkeypatch)
     handler = request_handler.RequestHandler()
 
     def start(function, concurrency=1, queue=64, window=WINDOW):

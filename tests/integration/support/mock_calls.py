@@ -13,6 +13,13 @@ from aurora_p2p.channel.message_link import MessageLink
 from aurora_p2p.channel.request_link import RequestLink
 
 
+def ignore_real_time(monkeypatch):
+    """Makes requests and streams independent of the machine's speed."""
+    for name in ("request_handler.SLOW_S", "parts.SLOW_STEP_S", "part_writer.CHECK_S",
+                 "part_reader.CREDIT_DELAY_S"):  # fmt: skip
+        monkeypatch.setattr(f"aurora_p2p.channel.{name}", 1e6)
+
+
 class MockChannel:
     """Stands in for aiortc's channel. While `is_read` is false, its send buffer grows."""
 
