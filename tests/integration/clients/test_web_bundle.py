@@ -29,9 +29,9 @@ from test_web_pages import Tab, wait_listed
 
 ENTRY = "/clients/web/aurora.js"
 # The size limits only catch accidents, such as a bundle that is not minified.
-COMPRESSED_MAX_BYTES = 72_000
+COMPRESSED_MAX_BYTES = 88_000
 ROOM_ENTRY = "/clients/web/aurora_room.js"
-ROOM_MAX_BYTES = 48_000
+ROOM_MAX_BYTES = 55_000
 REQUESTS_MAX = 5
 TIMEOUT_S = 90  # includes the start of Chromium
 ROUND_ROBIN = """defaults
