@@ -3,6 +3,7 @@
 
 import asyncio
 import contextlib
+import itertools
 import os
 import sys
 import time
@@ -65,9 +66,9 @@ class Stage(contextlib.AsyncExitStack):
         await client.start_heartbeat()
         return client
 
-    async def worker(self, handler=lambda request: request.data, **limits):
-        worker = await self.client(identity=Identity(os.urandom(32)), archetypes=["model"])
-        worker.handle_requests(handler, **limits)
+    async def worker(self, handler=lambda request: request.data, seed=None):
+        worker = await self.client(identity=Identity(seed or os.urandom(32)), archetypes=["model"])
+        worker.handle_requests(handler)
         await worker.set_health("healthy")
         return worker
 
@@ -222,6 +223,34 @@ async def test_pool_works_while_the_site_is_down_and_ends_with_its_client(cluste
         await started.get()
         await client.close()
         assert (await failure(request)).code == (await failure(pool.request(1))).code == "aborted"
+
+
+async def test_restarting_three_workers_in_turn_under_load_fails_no_request(cluster, tmp_path):
+    runs, numbers, is_over = [], itertools.count(), False
+
+    async def handle(request):
+        runs.append(request.data)
+        return request.data
+
+    async def send():
+        while not is_over:
+            number = next(numbers)
+            assert (await pool.request(number)).data == number
+
+    async with Stage(cluster, tmp_path) as stage:
+        seeds = [os.urandom(32) for _ in range(3)]
+        workers = [await stage.worker(handle, seed) for seed in seeds]
+        pool = (await stage.client()).pool("model")
+        await pool.request(next(numbers))
+        sending = asyncio.gather(*(send() for _ in range(8)))
+        for worker, seed in zip(workers, seeds):
+            await pool.request(next(numbers))
+            await worker.drain()
+            await worker.close()
+            await stage.worker(handle, seed)
+        is_over = True
+        await sending
+        assert sorted(runs) == list(range(next(numbers)))
 
 
 async def test_large_request_that_has_arrived_does_not_move(cluster, tmp_path):
