@@ -212,6 +212,13 @@ def test_manual_example_answers_a_page_and_exits(stage: Stage) -> None:
     assert (process.wait(TIMEOUT_S), output.read_text()) == (0, "")
 
 
+def test_pool_follows_its_workers_and_lets_the_program_exit(stage: Stage) -> None:
+    process, output = stage.start_program(
+        FIREWALL, "node", stage.folder / "pool.mjs", ROOT / "clients/web", stage.site,
+        stage.name)  # fmt: skip
+    assert (process.wait(TIMEOUT_S), output.read_text()) == (0, "done\n")
+
+
 @pytest.fixture(scope="module")
 def relay(shared_lab: Lab) -> Iterator[tuple[str, int]]:  # noqa: F811
     """The URL of a node that hands out a relay, and the relay's port."""

@@ -1,15 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 /* pool.test.mjs - pools in simulated time: members, shares, moves, failures and closing */
 import assert from 'node:assert/strict';
-import { keyOf, testPool } from '../rtc/pool_scene.mjs';
+import { batch, callsOf, countOf, keyOf, range, testPool } from '../rtc/pool_scene.mjs';
 import { errorWith } from '../rtc/world.mjs';
 
-const range = (count) => [...Array(count).keys()];
-const batch = (pool, count, options) =>
-  Promise.all(range(count).map((i) => pool.request(i, options)));
-const callsOf = ({ host }) =>
-  host.connections.filter(({ signalingState }) => signalingState !== 'closed').length;
-const countOf = (scene, { id }) => scene.runs.filter(({ peerId }) => peerId === id).length;
 const fail = () => { throw new Error('broken'); };
 
 /** Returns a pool with open calls, whose workers have a history. */
@@ -35,11 +29,12 @@ testPool('a reply names its worker, and the data is copied at the call', async (
     const data = [1], description = [2];
     const reply = scene.addPool(wanted).request(data, { description });
     data[0] = description[0] = 0;
-    assert.deepEqual((await scene.settle(reply)).value, { data: [1], description: [2], peerId: id });
+    assert.deepEqual((await scene.settle(reply)).value,
+                     { data: [1], description: [2], peerId: id });
   }
 });
 
-testPool('a filter that would weaken the guarantee is refused, as are bad options', async (scene) => {
+testPool('a filter cannot weaken the guarantee, and bad options fail', async (scene) => {
   const ids = [keyOf(1)];
   for (const [wanted, field] of [
     [{ archetypes: 'work', health: 'any' }, 'health'], [{ archetypes: 'work', limit: 1 }, 'limit'],
@@ -100,7 +95,7 @@ testPool('a worker whose library is too old is skipped, and the error says so', 
 for (const [change, byIds] of [
   [{ maintenance: true }, true], [{ health: 'unhealthy' }, true], [{ maintenance: true }, false],
   [{ health: 'unknown' }, false], [{ archetypes: ['other'] }, false]])
-  testPool(`${JSON.stringify(change)} stops requests on an open call, ids ${byIds}`, async (scene) => {
+  testPool(`${JSON.stringify(change)} bars an open call, ids ${byIds}`, async (scene) => {
     const fast = scene.addWorker(10), slow = scene.addWorker(1000);
     const pool = await warmPool(scene, byIds ? [fast.id, slow.id] : 'work');
     const record = scene.records.get(fast.id);
@@ -126,7 +121,6 @@ for (const atOnce of [1, 2, 3, 40])
       Promise.all(pools.flatMap((pool) => range(atOnce).map(() => loop(pool)))), 2e6);
     assert.ifError(error);
     const ratio = ms / (120 / (1 / 10000 + 1 / 20000 + 1 / 40000));
-    if (process.env.SHOW) console.log(atOnce, ratio);
     assert.ok(ratio <= 1.2, `${ratio}`);
   });
 
@@ -171,20 +165,6 @@ testPool('the only worker keeps serving after failures, which are not repeated',
     const { error } = await scene.settle(pool.request(i, { repeat: true }), 3000);
     assert.deepEqual([error.code, scene.runs.length], ['failed', i]);
   }
-});
-
-testPool('200 pages hold a few calls each, and all 200 workers get work', async (scene) => {
-  const workers = range(200).map(() => scene.addWorker(1000));
-  const pools = range(200).map(() => scene.addPool());
-  const results = [];
-  for (let round = 0; round < 6; round++) {
-    results.push(scene.track(Promise.all(pools.map((pool) => batch(pool, 2)))));
-    await scene.advance(35000);
-    assert.ok(Math.max(...pools.map(callsOf)) <= 6);
-  }
-  assert.ok(results.every(({ value }) => value));
-  if (process.env.SHOW) console.log(workers.filter((worker) => countOf(scene, worker) === 0).length);
-  assert.equal(workers.filter((worker) => countOf(scene, worker) === 0).length, 0);
 });
 
 testPool('a small request takes two round trips, and calls are reused', async (scene) => {
@@ -294,9 +274,9 @@ testPool('an upload moves if it was cut, but not once it was complete', async (s
 
 for (const [what, begin] of Object.entries({
   'computes until its lease expires': (worker) => { worker.block(25000); worker.unlist(); },
-  'computes, and acknowledges nothing': (worker) => { worker.block(25000); worker.needsLoop = true; },
+  'computes without acknowledging': (worker) => { worker.block(25000); worker.needsLoop = true; },
   'has lost the site': (worker) => { worker.unlist(); worker.needsLoop = true; },
-  'is cut off while the site is down': (worker, scene) => { worker.sleep(12000); scene.stopSite(); },
+  'is cut off along with the site': (worker, scene) => { worker.sleep(12000); scene.stopSite(); },
 }))
   testPool(`a worker that ${what} is not dead`, async (scene) => {
     scene.addWorker(30000);

@@ -28,7 +28,13 @@ export class Clock {
   /** Returns the task, which is skipped if its `isCancelled` is set. */
   after(ms, run) {
     const task = { at: this.now + Math.max(0, ms), run, isCancelled: false };
-    this.#tasks.splice(this.#tasks.findLastIndex(({ at }) => at > task.at) + 1, 0, task);
+    let low = 0;
+    for (let high = this.#tasks.length; low < high;) {
+      const middle = (low + high) >> 1;
+      if (this.#tasks[middle].at > task.at) low = middle + 1;
+      else high = middle;
+    }
+    this.#tasks.splice(low, 0, task);
     return task;
   }
 

@@ -14,6 +14,13 @@ const LEASE_MS = 14000;
 
 export const keyOf = (number) => `ed25519:${number.toString(16).padStart(64, '0')}`;
 
+export const range = (count) => [...Array(count).keys()];
+export const batch = (pool, count, options) =>
+  Promise.all(range(count).map((i) => pool.request(i, options)));
+export const callsOf = ({ host }) =>
+  host.connections.filter(({ signalingState }) => signalingState !== 'closed').length;
+export const countOf = (scene, { id }) => scene.runs.filter(({ peerId }) => peerId === id).length;
+
 export class PoolScene {
   /** The registry's records, by ID. */
   records = new Map();

@@ -115,12 +115,12 @@ export class Pool {
         }
         result = 'replied';
         return;
-      } catch (cause) {
+      } catch (error) {
         if (this.#closing.signal.aborted) throw new AuroraError('aborted', 'the pool is closed');
-        if (!worker || signals.some((signal) => signal?.aborted)) throw cause;
-        const { id: peerId, isDead, channel } = worker, { code } = cause;
-        const isLost = cause === channel.closeReason || code === 'unavailable'
-          || (isDead && code === 'aborted');
+        if (!worker || signals.some((signal) => signal?.aborted)) throw error;
+        const { id: peerId, death, channel } = worker;
+        const cause = (error.code === 'aborted' && death) || error, { code } = cause;
+        const isLost = cause === channel.closeReason || code === 'unavailable';
         if (!isLost && !hasYielded && REFUSALS.includes(code)) result = 'refused';
         else if (!isLost && code !== 'drain-timeout') throw cause;
         else if (isSent ? !repeat || hasYielded || ++runCount >= RUNS_MAX : ++cutCount >= CUTS_MAX)

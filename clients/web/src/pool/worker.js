@@ -51,7 +51,8 @@ export class PoolWorker {
   /** True from a report until the pool's next decision. Only such a worker gets requests. */
   isFresh = false;
   isAsking = false;
-  isDead = false;
+  /** Set once it is found dead. @type {AuroraError | undefined} */
+  death;
   /** What cancels each unfinished request, and from when the request counts as accepted.
    * @type {Map<AbortController, number>} */
   runs = new Map();
@@ -242,12 +243,12 @@ export class PoolWorker {
     const [status] = await Promise.all([
       this.#environment.send(this.id, PROBE).then(() => 200, (error) => error.status),
       new Promise((resolve) => { this.#timers.set('examine', DEAD_MS, () => resolve(null)); })]);
-    this.isDead = [404, 503].includes(status) && await receivedBytesOf(connection) === bytes
+    const isDead = [404, 503].includes(status) && await receivedBytesOf(connection) === bytes
       && this.#silentSince === since && this.isOpen;
     this.#isSuspected = false;
-    if (!this.isDead) return;
-    this.close(new AuroraError('unavailable',
-                               `${this.id} is silent, and the site cannot reach it either`));
+    if (!isDead) return;
+    this.close(this.death =
+      new AuroraError('unavailable', `${this.id} is silent, and the site cannot reach it either`));
     for (const run of this.runs.keys()) run.abort();
   }
 
