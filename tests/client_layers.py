@@ -31,7 +31,6 @@ PYTHON = "clients/python/aurora_p2p/"
 # The same for Python, where a call may also be a TCP connection to a registered peer.
 PYTHON_MAY_IMPORT = {
     "pool": {"call", "channel", "messaging", "registry", "transport", "base"},
-    "pool": {"call", "channel", "messaging", "registry", "transport", "base"},
     "room": {"call", "channel", "messaging", "registry", "transport", "base"},
     "call": {"channel", "messaging", "registry", "transport", "base"},
     "channel": {"registry", "base"},

@@ -66,7 +66,9 @@ export class Dispatcher {
     const now = this.#environment.timers.now();
     /* The time until a prompt refusal counts as waiting. */
     if (now - ticket.countedAt > 2 * TICK_MS) ticket.countedAt = now;
-    waiting.splice(waiting.findLastIndex(({ order }) => order < ticket.order) + 1, 0, ticket);
+    let index = waiting.length;
+    while (index > 0 && waiting[index - 1].order > ticket.order) index--;
+    waiting.splice(index, 0, ticket);
     if (!this.#timers.has('tick')) this.#timers.set('tick', TICK_MS, () => this.#tick());
     this.#ask();
   }

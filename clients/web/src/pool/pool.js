@@ -24,6 +24,9 @@ const REFUSALS = ['busy', 'no-handler', 'unsupported'];
  * @typedef {import('../../aurora.js').Pool} PublishedPool
  * @typedef {import('./worker.js').PoolWorker} PoolWorker
  *
+ * @typedef {Omit<import('./dispatcher.js').Ticket, 'start' | 'fail'>} Place
+ * @typedef {{encoded: EncodedData, repeat: boolean, place: Place, options: Options}} Request
+ *
  * @typedef {object} Environment
  * @property {typeof import('../base/timers.js').systemTimers} timers
  * @property {(peerId: string, options: import('../../aurora.js').ConnectOptions) => Promise<any>}
@@ -68,8 +71,7 @@ export class Pool {
   }
 
   /** Waits for a worker, and adds the run to it.
-   * @param {Omit<import('./dispatcher.js').Ticket, 'start' | 'fail'>} place
-   * @param {AbortController} run @returns {Promise<PoolWorker>} */
+   * @param {Place} place @param {AbortController} run @returns {Promise<PoolWorker>} */
   #assign(place, run) {
     return new Promise((resolve, reject) => {
       if (run.signal.aborted) throw abortedError();
@@ -89,7 +91,7 @@ export class Pool {
     });
   }
 
-  /** @param {ReturnType<Pool['#prepare']>} request @param {boolean} isStream
+  /** @param {Request} request @param {boolean} isStream
    * @param {AbortSignal} [leaving] @returns {AsyncGenerator<Reply, void>} */
   async* #run({ encoded, repeat, place, options }, isStream, leaving) {
     const signals = [options.signal, leaving, this.#closing.signal];

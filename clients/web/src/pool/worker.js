@@ -2,7 +2,7 @@
 /* worker.js - a pool's call to one worker: its load, its health, and whether it is alive
  *
  * The rule: a worker is dead only if it answers nothing, its connection receives nothing, and the
- * site cannot reach it. One that computes, or has lost only the site, fails at most two of these. */
+ * site cannot reach it. One that computes, or has lost only the site, is not dead. */
 import { AuroraError } from '../base/error.js';
 import { NamedTimers } from '../base/timers.js';
 import { askLoad } from '../channel/load.js';
