@@ -91,6 +91,7 @@ class Visitor:
             kind, folder, flags=["--disable-features=WebRtcHideLocalIpsWithMdns"]
             if kind == "chromium" else [],
             settings={"media.peerconnection.ice.obfuscate_host_addresses": False,
+                      "browser.safebrowsing.downloads.enabled": False,  # would wait for a server
                       "browser.download.folderList": 2,
                       "browser.download.dir": str(self.downloads)})  # fmt: skip
         page = manual.example("large-files").replace("https://discovery.example.net", site_url)
@@ -381,6 +382,14 @@ def test_nothing_is_requested_without_consent_and_quota(visit: Visit) -> None:
     receiver.run("delete page.navigator.storage.estimate;")
     receiver.click("Accept")
     assert receiver.saved_hash(1001) == expected_hash(1001)
+
+
+def test_delete_stops_a_transfer_and_frees_its_storage(visit: Visit) -> None:
+    sender, receiver = visit("chromium sender", "chromium")
+    receive_first_piece(sender, receiver, 2 * PIECE_BYTES)
+    receiver.click("Delete")
+    receiver.wait_for_text("Deleted.")
+    assert receiver.stored_count() == 0
 
 
 def test_damaged_copy_cannot_be_saved_and_is_received_again(visit: Visit) -> None:
