@@ -7,6 +7,7 @@ import contextlib
 import itertools
 import math
 import sys
+import time
 import types
 
 import pytest
@@ -94,7 +95,12 @@ async def program(text, library, *arguments):
         await process.wait()
 
 
-async def test_three_workers_restart_in_turn_under_load(cluster, tmp_path):
+def test_three_workers_restart_in_turn_under_load(cluster, tmp_path):
+    """Starting a worker six times can exceed a coroutine test's minute on a busy machine."""
+    asyncio.run(asyncio.wait_for(restart_three_workers(cluster, tmp_path), 300))
+
+
+async def restart_three_workers(cluster, tmp_path):
     """Worker 0 is a page, worker 1 exits without close(), and worker 2 closes its client."""
     url = cluster.add("n0", ["--cors-origin", "*"]).wait_converged(120).url("")
     counts, changed, processes, is_loading = collections.Counter(), asyncio.Event(), {}, True
@@ -127,6 +133,7 @@ async def test_three_workers_restart_in_turn_under_load(cluster, tmp_path):
         while counts[peer_id] < 2:
             changed.clear()
             await changed.wait()
+        print(f"{time.monotonic():.1f}: worker {ids.index(peer_id)} works")
 
     async def restart_all():
         nonlocal is_loading

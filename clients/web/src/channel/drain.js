@@ -12,7 +12,7 @@ const ERRORS_MS = 1000;
 const CHECK_MS = 10;
 const TIMED_OUT = { code: 'drain-timeout', message: 'it has stopped before the request finished' };
 /* Its JSON is malformed, so a client that does not know `drain` answers without a handler. */
-const NO_JSON = /** @type {import('./payload.js').Payload} */ ({ json: true, small: [] });
+const NO_JSON = /** @type {any} */ ({ json: true, small: [] });
 
 /**
  * @typedef {import('./request_queue.js').RequestQueue} RequestQueue
