@@ -4,7 +4,7 @@ at the call, or the call must raise."""
 
 import array
 import asyncio
-import collections
+import collections.abc
 import contextlib
 import dataclasses
 import datetime
@@ -106,6 +106,9 @@ async def check_json(route):
             assert await route(value) == expected
         for create in LOST + UNLOCATED:
             value, _, path = bury(chance, chance.choice(depths), create())
+            if route.__name__ == "reply" and isinstance(value, collections.abc.Iterator):
+                assert await route(value) == [1]  # which is a stream
+                continue
             with pytest.raises(AuroraError, match="JSON") as caught:
                 await route(value)
             assert create in UNLOCATED or path in str(caught.value)

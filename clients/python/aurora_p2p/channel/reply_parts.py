@@ -34,8 +34,10 @@ class ReplyParts(Generic[T]):
         return _Loop(self)
 
     async def __anext__(self) -> T:
+        if self._is_complete:
+            raise StopAsyncIteration
         if self._is_over:
-            raise StopAsyncIteration() if self._is_complete else _cancelled_error()
+            raise _cancelled_error()
         if self._is_reading:
             raise RuntimeError("parts: another task is already waiting for the next part")
         task = asyncio.current_task()
