@@ -136,7 +136,7 @@ async def test_impostors_get_no_request_and_the_error_names_them(cluster, tmp_pa
         for identity in (None, Identity(os.urandom(32))):
             impostor = await stage.client(identity=identity, archetypes=["model"])
             impostor.handle_requests(lambda _: "forged")
-        error = await error_with("found", (await stage.client()).pool("model"))
+        error = await error_with("found 1", (await stage.client()).pool("model"))
         assert error.code == "nobody"
         assert "1 without a health report, 1 without an identity" in str(error)
 

@@ -258,11 +258,12 @@ async def test_failures_of_other_callers_count_only_once_ours_fail_too():
 @simulated
 async def test_batch_at_full_workers_fails_after_wait(monkeypatch):
     """On a slow link, some request is always on its way to a refusal."""
-    monkeypatch.setattr(mock_pool_site, "ONE_WAY_S", 0.2)
+    monkeypatch.setattr(mock_pool_site, "ONE_WAY_S", 0.4)
     site = MockSite(*[1] * 6)
     for worker in site.listed:
         worker.refusal = "busy"
-    assert {one.code for one in await batch(site.pool(), 20)} == {"busy"} and now() < 34
+    errors = await batch(site.pool(), 20)
+    assert {one.code for one in errors} == {"busy"} and now() < 36
 
 
 @simulated

@@ -220,7 +220,7 @@ class Dispatcher(Changing):
 
     @property
     def _is_served(self) -> bool:
-        return any(one.is_serving for one in self._workers.values())
+        return any(one.unfinished for one in self._workers.values())
 
     def _is_overdue(self, ticket: Ticket, is_served: bool) -> bool:
         """Behind the pool's own requests, a request may wait as long as in a worker's queue."""

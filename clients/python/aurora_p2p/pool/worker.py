@@ -96,12 +96,6 @@ class Worker:
         return failures >= FAILURES_MAX
 
     @property
-    def is_serving(self) -> bool:
-        """True if it has a request of ours, other than one that it will probably refuse."""
-        load = self.load
-        return self.unfinished > 0 and (load is None or load.refusal is None or load.own > 0)
-
-    @property
     def is_willing(self) -> bool:
         """True if it takes requests as far as we know, or its call should open in a moment."""
         if self.channel is None:
