@@ -453,6 +453,7 @@ export class MockConnection extends Target {
 
   #findPath() {
     for (const other of this.world.connections) {
+      if (other.#generation?.ufrag !== this.#remote?.ufrag) continue; /* only saves time */
       const routes = [this.#routesTo(other), other.#routesTo(this)];
       if (routes.some((list) => list.length === 0) || !other.page.host.isUp) continue;
       if (this.world.needsRelay && !routes.flat().some((one) => one.includes('turn'))) continue;
