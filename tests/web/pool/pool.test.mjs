@@ -276,6 +276,11 @@ for (const [what, begin] of Object.entries({
   'computes until its lease expires': (worker) => { worker.block(25000); worker.unlist(); },
   'computes without acknowledging': (worker) => { worker.block(25000); worker.needsLoop = true; },
   'has lost the site': (worker) => { worker.unlist(); worker.needsLoop = true; },
+  'has lost the site, and stalls for 3 s': (worker) => {
+    worker.block(3000);
+    worker.unlist();
+    worker.needsLoop = true;
+  },
   'is cut off along with the site': (worker, scene) => { worker.sleep(12000); scene.stopSite(); },
 }))
   testPool(`a worker that ${what} is not dead`, async (scene) => {
