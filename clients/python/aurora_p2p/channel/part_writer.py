@@ -25,7 +25,8 @@ class PartWriter:
     ) -> None:
         """on_check() is called each second, with true if nothing was read for too long."""
         self.frame_count = 0
-        self._link, self._number, self._window_bytes = link, request["id"], request["window"]
+        self._link, self._number = link, request["id"]
+        self._window_bytes: int = request["window"]
         self._on_check = on_check
         self._unread_bytes = self._unread_checks = 0
         self._is_writing = False
