@@ -35,7 +35,7 @@ between
 <!-- end -->
 <!-- bench balancers: .; columns: ^(\\w+),  -->
 <!-- end -->
-<!-- bench transfers: 100 MB; higher: . -->
+<!-- bench transfers: throughput; higher: . -->
 <!-- end -->
 after
 """
@@ -79,8 +79,9 @@ def written(tmp_path: pathlib.Path, *words: str, status: int = 0) -> str:
                   row("30: MB", value=4), row("capacity", value=5)],
         "balancers": [row("nginx, errors", value=1, rival=4, ratio=0.25, of="Consul"),
                       row("HAProxy, errors", value=2, rival=2, ratio=1, of="Consul")],
-        "transfers": [row("100 MB", value=20, rival=20.5, ratio=0.98, of="a hand-paced channel"),
-                      row("100 MB", value=20, rival=5, ratio=4, of="PeerJS 1.5.5")],
+        "transfers": [
+            row("throughput", value=20, rival=20.5, ratio=0.98, of="a hand-paced channel"),
+            row("throughput", value=20, rival=5, ratio=4, of="PeerJS 1.5.5")],
     }.items():
         for name in (f"bench-{part}.json", f"next-{part}.json"):
             (tmp_path / name).write_text(json.dumps({"machine": machine, "rows": measured}))
@@ -115,7 +116,7 @@ def test_sizes_and_balancers_become_columns(tmp_path: pathlib.Path) -> None:
 
 
 def test_a_measurement_reaches_both_table_and_chart(tmp_path: pathlib.Path) -> None:
-    assert "| 100 MB | 20 | a hand-paced channel | 20.5 | tie |" in written(tmp_path)
+    assert "| throughput | 20 | a hand-paced channel | 20.5 | tie |" in written(tmp_path)
     chart = (tmp_path / "docs/images/performance-browsers.svg").read_text()
     assert re.findall(">([^<>]+)</text>", chart)[1:] == [
         "Chromium, loopback; higher is better",
