@@ -53,6 +53,7 @@ PROBE = """<script>
   Object.assign(window, { reads: [], stored: 0, heldRead: -1, errors: [] });
   onunhandledrejection = onerror = (event) => errors.push(`${event.reason ?? event}`);
   const released = new Promise((resolve) => { window.release = resolve; });
+  released.then(() => { heldRead = -1; });
   const { slice } = Blob.prototype, { postMessage } = Worker.prototype;
   File.prototype.slice = function (start, end) {
     reads.push(start);
@@ -61,7 +62,7 @@ PROBE = """<script>
     return { arrayBuffer: () => released.then(() => piece.arrayBuffer()) };
   };
   Worker.prototype.postMessage = function (...message) {
-    stored++;
+    if (message[1]) stored++; // only a write transfers its buffer
     postMessage.apply(this, message);
   };
   const { createDataChannel } = RTCPeerConnection.prototype, connections = new Set();
