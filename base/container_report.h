@@ -2,7 +2,7 @@
 /* container_report.h - identifies the internal peers in which `aurora containers` reports faults
  *
  * A container's own peer cannot carry them, because a broken container often has none.
- * docs/internals/protocol-formats.md describes the metadata. */
+ * gossip/spec/formats.md describes the metadata. */
 #pragma once
 
 #define CONTAINER_REPORT_ARCHETYPE "aurora-order"      /* lookups do not list this archetype */

@@ -20,7 +20,7 @@ KNOT_MAX = 4
 # The area of the Makefile that each part of an add-on, addons/NAME/PART/, is compiled into.
 PART_AREAS = {"scheduler": "jobs", "http": "http", "node": "node", "client": "tools",
               "proxy": "tools", "commands": "tools"}  # fmt: skip
-PAGE = "docs/internals/architecture.md"
+PAGE = "ARCHITECTURE.md"
 SHOWN = re.compile(r"^\| `((?:addons|gossip|node|sim|tools)/(?:\w+/)*)` \|", re.M)
 # The page leaves out the modules whose rows would only restate their paths.
 SELF_EXPLANATORY = re.compile(r"node/(adapters/\w+/)?|tools/(commands/)?|sim/(report|scenarios)/|"
@@ -153,7 +153,7 @@ def in_order(modules: dict[str, list[str]], folder: str) -> list[str]:
 
 
 def check_page(modules: dict[str, list[str]]) -> list[str]:
-    """Checks that docs/internals/architecture.md lists the same modules in the same order, apart
+    """Checks that ARCHITECTURE.md lists the same modules in the same order, apart
     from those that need no description."""
     with open(PAGE, encoding="utf-8") as file:
         shown = SHOWN.findall(file.read().partition("\n## Modules\n")[2])

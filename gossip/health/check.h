@@ -3,7 +3,7 @@
  *
  * It applies the five rules of docs/reference/health.md. A node's role follows from the peer's
  * record and the members, so all nodes agree on it. The peer's identity follows from what this node
- * has seen. checker.c decides when each check runs. docs/internals/architecture.md has a diagram.
+ * has seen. checker.c decides when each check runs. ARCHITECTURE.md has a diagram.
  */
 #pragma once
 

@@ -5,7 +5,7 @@
  * extensions (Dadgar, Phillips and Currey 2017). Aurora adds that a suspicion is a signed
  * accusation, and that a death needs a quorum of accusers. A suspect without one is UNREACHABLE.
  *
- * The file follows a failure from the probe to the death. architecture.md has the diagram. */
+ * The file follows a failure from the probe to the death. ARCHITECTURE.md has the diagram. */
 #include "gossip/membership/detector.h"
 
 #include <assert.h>

@@ -9,7 +9,7 @@
  * entry, with the previous checksum in its key, so that nothing after a damaged byte is accepted.
  * Checksums detect accidents, not forgeries; the statements themselves are signed.
  *
- * The previous release must be able to read this file after a rollback: docs/internals/recipes.md,
+ * The previous release must be able to read this file after a rollback: RECIPES.md,
  * "Store something new". Entries that this release cannot read are skipped and kept (unread.h). */
 #pragma once
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import collections
 import html
+import posixpath
 import re
 import subprocess
 from pathlib import Path
@@ -15,8 +16,7 @@ from mkdocs.structure.pages import Page
 
 ROOT = Path(__file__).resolve().parents[2]
 SECTIONS = {"start": "Getting started", "services": "Services", "operate": "Operations",
-            "develop": "Development", "addons": "Add-ons", "reference": "Reference",
-            "internals": "Internals"}  # fmt: skip
+            "develop": "Development", "addons": "Add-ons", "reference": "Reference"}  # fmt: skip
 
 
 def documents() -> list[str]:
@@ -31,8 +31,15 @@ def pages_in(folder: str) -> list[str]:
     return [f"docs/{page}" for page in max(reversed(linked), key=len)]
 
 
+def internals() -> list[str]:
+    """Returns the pages of the index's last part, most of which are outside docs/."""
+    part = (ROOT / "docs/README.md").read_text(encoding="utf-8").partition("\n## Internals")[2]
+    return [posixpath.normpath(f"docs/{page}") for page in re.findall(r"\]\((\S+?\.md)\)", part)]
+
+
 def on_config(config: MkDocsConfig) -> None:
     sections = [{title: pages_in(folder)} for folder, title in SECTIONS.items()]
+    sections.append({"Internals": [page for page in internals() if page != "CHANGES.md"]})
     config["nav"] = [{"Home": "README.md"}, {"Contents": "docs/README.md"}, *sections, "CHANGES.md"]
 
 

@@ -198,6 +198,6 @@ const struct scenario scenario_ending = {
     .figures =
         FIGURES({"back_after_max_ms", grid_most, ENDING_BACK_MS, "invariant I30", BACK_BOUND_MS}),
     .note = "Any member can do this, because a deletion does not refer to a specific record (see "
-            "docs/internals/threat-model.md). A deleted peer is missing only until its client "
+            "THREAT-MODEL.md). A deleted peer is missing only until its client "
             "registers again.",
 };

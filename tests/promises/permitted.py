@@ -86,7 +86,8 @@ def names_in(steps: Iterable[str]) -> set[str]:
 
 def code_of_manual(source: pathlib.Path) -> str:
     """In prose, a field such as `count` could not be told from the English word."""
-    patterns = ("README.md", "clients/*/README.md", "docs/**/*.md")
+    patterns = ("README.md", "clients/*/README.md", "docs/**/*.md", "ARCHITECTURE.md",
+                "RECIPES.md", "THREAT-MODEL.md", "gossip/spec/*.md", "clients/PROTOCOL.md")
     pages = [page for pattern in patterns for page in source.glob(pattern)]
     parts = [part for page in pages for part in CODE.findall(page.read_text(encoding="utf-8"))]
     return "\n".join([*parts, (source / "docs/openapi.yaml").read_text(encoding="utf-8")])

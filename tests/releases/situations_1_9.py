@@ -34,7 +34,7 @@ consul-verify-names = on
 
 
 def payloads(node: Node, name: str) -> List[bytes]:
-    """Reads a journal as docs/internals/protocol-formats.md describes it."""
+    """Reads a journal as gossip/spec/formats.md describes it."""
     file, escapes = node.data / name, {b" ": b"\n", b"\t": b"\r", b"^": b"\x1e"}
     stored = re.findall(rb"\x1e\w{8} \w{16}\n(.+)\n", file.read_bytes() if file.exists() else b"")
     return [re.sub(rb"\r(.)", lambda found: escapes[found[1]], each) for each in stored]

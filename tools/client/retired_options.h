@@ -2,7 +2,7 @@
 /* retired_options.h - the table of command options that only earlier releases have
  *
  * Units and scripts are stored data. See "Retire an option or a value" in
- * docs/internals/recipes.md. */
+ * RECIPES.md. */
 #pragma once
 
 #include "tools/client/command.h"

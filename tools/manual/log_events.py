@@ -51,7 +51,7 @@ MEANINGS = {
     "http.no_thread": "the node cannot start, because it cannot create its HTTP threads",
     "join.failed": "no seed has responded; the message lists each seed and the likely cause",
     "journal.damaged": "the node skipped incomplete, damaged or unknown records in a "
-                       "[journal](../internals/protocol-formats.md#journal-format)",
+                       "[journal](../../gossip/spec/formats.md#journal-format)",
     "journal.not_cut": "the node cannot remove a failed write from a journal, and keeps trying",
     "journal.not_read": "the node cannot read a journal, and starts without its content",
     "journal.not_saved": "the node cannot append to a journal, and keeps trying",

@@ -3,7 +3,7 @@
  *
  * A record has room for only a few names. The filter stands for the others, so that every node
  * still recognizes them when the server's own node cannot be asked. See
- * docs/internals/protocol-messages.md. */
+ * gossip/spec/messages.md. */
 #pragma once
 
 #include <stdbool.h>

@@ -5,7 +5,7 @@
  * which conversations it has served. Replicating all that would cost every node a message for each
  * change. Asking costs a request one round trip, and the answers are never out of date. A machine
  * that has frozen gives no answer, and so gets no requests. See
- * docs/internals/protocol-messages.md. */
+ * gossip/spec/messages.md. */
 #pragma once
 
 #include <stdbool.h>

@@ -4,7 +4,7 @@
 
 #include <strings.h>
 
-/* See "Retire an option or a value" in docs/internals/recipes.md. */
+/* See "Retire an option or a value" in RECIPES.md. */
 static const struct retired_setting table[] = {
     {"advertise", "cluster-network", NULL},
     {"consul-mode", "strict", NULL},

@@ -6,6 +6,7 @@ import re
 
 import pytest
 
+import manual
 from harness import NODE, aurora, run
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
@@ -76,8 +77,8 @@ def test_messages_are_safe():
 
 
 def test_documentation_is_safe():
-    patterns = ("README.md", "SECURITY.md", "docs/**/*.md", "clients/*/README.md",
-                "packaging/README.md", "packaging/*.conf")  # fmt: skip
-    paths = [path for pattern in patterns for path in ROOT.glob(pattern)]
+    patterns = ("README.md", "SECURITY.md", "clients/*/README.md", "packaging/README.md",
+                "packaging/*.conf")  # fmt: skip
+    paths = [*manual.pages(), *(path for pattern in patterns for path in ROOT.glob(pattern))]
     assert {"machines.md", "options.md", "node.conf"} <= {path.name for path in paths}
     assert [(path.name, fault) for path in paths for fault in faults(path.read_text("utf-8"))] == []

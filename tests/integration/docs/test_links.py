@@ -14,8 +14,9 @@ from releases import PREVIOUS, RELEASES
 pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-# A path in docs/, with or without that folder, or a bare name in upper case.
-FOLDERS = "|".join(sorted({page.parent.name for page in manual.pages()}))
+# A path in docs/, with or without that folder, a path beside the code, or a name in upper case.
+FOLDERS = "|".join(sorted({str(page.parent.relative_to(ROOT)).removeprefix("docs/")
+                           for page in manual.pages() if page.parent != ROOT}))  # fmt: skip
 PAGE = re.compile(rf"(?:(?<![\w-])(?:{FOLDERS})/[\w/-]+|(?<![\w/-])[A-Z][A-Z-]+)\.md\b(?:#[\w-]+)?")
 GUIDE_MAX_WORDS = 1100
 
@@ -37,7 +38,8 @@ def is_page(name):
 
 
 def test_stale_names_of_pages_are_detected():
-    stale = ["docs/GONE.md", "GONE.md", "docs/start/gone.md", "start/gone.md", "README.md#gone"]
+    stale = ["docs/GONE.md", "GONE.md", "docs/start/gone.md", "start/gone.md", "README.md#gone",
+             "gossip/spec/gone.md"]  # fmt: skip
     text = " ".join(["docs/README.md", "CHANGES.md", "tests/README.md", "notes.md", *stale])
     assert [name for name in PAGE.findall(text) if not is_page(name)] == stale
 
@@ -74,7 +76,8 @@ def test_pages_named_by_programs_and_alerts_exist():
 
 def test_index_lists_every_page():
     index = manual.DOCS / "README.md"
-    assert set(manual.pages()) - {index, *(manual.DOCS / link for link in links(index))} == set()
+    listed = {(manual.DOCS / link).resolve() for link in links(index)}
+    assert set(manual.pages()) - {index, *listed} == set()
 
 
 def test_only_the_compatibility_page_names_releases_before_the_previous_one():
@@ -82,7 +85,7 @@ def test_only_the_compatibility_page_names_releases_before_the_previous_one():
     older = "|".join(re.escape(each.version) for each in RELEASES[: RELEASES.index(PREVIOUS)])
     release = re.compile(rf"(?<![\w.])(?:{older})(?!\.?\d)")
     allowed = {manual.DOCS / "reference/compatibility.md"}
-    allowed.update(manual.DOCS.glob("internals/protocol-*.md"))
+    allowed.update(ROOT.glob("gossip/spec/*.md"))
     for page in {ROOT / "README.md", manual.DOCS / "openapi.yaml", *manual.pages()} - allowed:
         assert not release.findall(page.read_text(encoding="utf-8")), page
 
@@ -90,7 +93,7 @@ def test_only_the_compatibility_page_names_releases_before_the_previous_one():
 def test_guides_are_short():
     """Troubleshooting is for look-up, like the reference."""
     words = {str(page.relative_to(manual.DOCS)): len(text.split())
-             for page, text in manual.pages().items()}  # fmt: skip
+             for page, text in manual.pages().items() if manual.DOCS in page.parents}  # fmt: skip
     others = ("README.md", "reference/", "internals/", "operate/troubleshooting.md")
     guides = [name for name in words if not name.startswith(others)]
     assert len(guides) > 20

@@ -17,7 +17,7 @@ from test_links import files
 pytestmark = pytest.mark.extended("reads the whole source tree")
 
 OVERVIEW = manual.DOCS / "internals/protocol.md"
-PAGES = sorted(OVERVIEW.parent.glob("protocol-*.md"))
+PAGES = sorted(manual.ROOT.glob("gossip/spec/*.md"))
 NUMBER = r"\d+(?:\.\d+)?"
 
 
@@ -52,7 +52,7 @@ def test_sections_cited_in_the_sources_exist() -> None:
 
 
 def test_overview_maps_each_section_number_to_its_page() -> None:
-    rows = re.findall(r"^\| ([\d, ]+) \| \[.*?\]\((.*?)\)", prose(OVERVIEW), re.M)
+    rows = re.findall(r"^\| ([\d, ]+) \| \[.*?\]\(.*?/spec/(.*?)\)", prose(OVERVIEW), re.M)
     listed = {(page, number) for numbers, page in rows for number in numbers.split(", ")}
     assert listed
     assert listed == {(page, number.split(".")[0]) for page, number, _ in headings() if number}
@@ -60,14 +60,20 @@ def test_overview_maps_each_section_number_to_its_page() -> None:
 
 def test_each_section_starts_with_its_source_files() -> None:
     """A heading that only groups other sections needs none."""
-    start = r"### |Source: \[[^]]+\]\(\.\./\.\./[\w/]+\.[ch]\)"
+    start = r"### |Source: \[[^]]+\]\((?:\.\./)+[\w/]+\.[ch]\)"
     for page in PAGES:
         assert re.findall(rf"^###? (.+)\n(?!\n(?:{start}))", prose(page), re.M) == [], page
 
 
 def test_each_section_reference_links_to_that_section() -> None:
-    reference = re.compile(rf"(RFC\s\d+,\s)?\b[Ss]ections?\s+({NUMBER})(?:\]\([\w.-]*#(\d+)-)?")
+    reference = re.compile(rf"(RFC\s\d+,\s)?\b[Ss]ections?\s+({NUMBER})(?:\]\([\w./-]*#(\d+)-)?")
     for page in (OVERVIEW, *PAGES):
         wrong = [number for rfc, number, anchor in reference.findall(prose(page))
                  if not rfc and anchor != number.replace(".", "")]  # fmt: skip
         assert wrong == [], page
+
+
+def test_readme_of_the_core_starts_with_ten_files_to_read() -> None:
+    first_section = prose(manual.ROOT / "gossip/README.md").split("\n## ")[1]
+    listed = re.findall(r"^\d+\. \[(\S+\.[ch])\]\(\1\) [^.]+\.$", first_section, re.M)
+    assert len(set(listed)) == 10

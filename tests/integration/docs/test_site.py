@@ -71,7 +71,8 @@ def test_site_has_the_whole_manual(tmp_path):
     search = json.loads((site / "search/search_index.json").read_text(encoding="utf-8"))
     assert pages <= {entry["location"] for entry in search["docs"]}
     home = (site / "index.html").read_text(encoding="utf-8")
-    menu = re.findall(r'<a href="(docs/[^"]+)" class="md-nav__link', home)
-    assert sorted(menu) == sorted(pages)
-    folders = list(dict.fromkeys(name.split("/")[1] for name in menu[1:]))
+    menu = re.findall(r'<a href="([^"#]+)" class="md-nav__link', home)
+    assert sorted(name for name in menu if name in pages or "docs/" in name) == sorted(pages)
+    in_docs = [name for name in menu if name.startswith("docs/")]
+    folders = list(dict.fromkeys(name.split("/")[1] for name in in_docs[1:]))
     assert folders == "start services operate develop addons reference internals".split()

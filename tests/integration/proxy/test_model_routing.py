@@ -597,7 +597,7 @@ def test_all_models_of_a_stopped_node_stay_reserved(machines: Machines) -> None:
 
 
 def filter_of(names: List[str], size: int) -> bytes:
-    """Follows the description in docs/internals/protocol-messages.md."""
+    """Follows the description in gossip/spec/messages.md."""
     bits = 0
     for name in names:
         value = 0xCBF29CE484222325

@@ -17,7 +17,10 @@ import textwrap
 from pathlib import Path
 from typing import NamedTuple
 
-DOCS = Path(__file__).resolve().parents[3] / "docs"
+ROOT = Path(__file__).resolve().parents[3]
+DOCS = ROOT / "docs"
+# The manual's pages for implementers.
+BESIDE_THE_CODE = ("ARCHITECTURE.md", "RECIPES.md", "THREAT-MODEL.md", "gossip/**/*.md")
 BLOCK = re.compile(r"(?:<!-- example: ([\w-]+) -->\n+)?^( *)```(.*)\n((?:.*\n)*?)\2```$", re.M)
 
 
@@ -35,7 +38,8 @@ def parse(markdown: str) -> list[Block]:
 
 @functools.lru_cache(maxsize=None)
 def pages() -> dict[Path, str]:
-    return {path: path.read_text(encoding="utf-8") for path in sorted(DOCS.rglob("*.md"))}
+    paths = [path for pattern in ("docs/**/*.md", *BESIDE_THE_CODE) for path in ROOT.glob(pattern)]
+    return {path: path.read_text(encoding="utf-8") for path in sorted(paths)}
 
 
 def page(name: str) -> str:

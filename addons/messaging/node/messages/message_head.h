@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* message_head.h - encodes and decodes the letters that carry messages to another node
  *
- * docs/internals/protocol-messages.md has the layouts. A *batch* contains any number of messages to
+ * gossip/spec/messages.md has the layouts. A *batch* contains any number of messages to
  * one receiver. A *probe* is one message with a header, whose id lets the receiver's node drop
  * duplicates. A node of 1.11.0 sends only the data to a home that is missing from its view. A
  * direct message has no id, and its header names the client, for quotas and revocation. A message

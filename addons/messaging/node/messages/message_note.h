@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* message_note.h - encodes and decodes the notes in which nodes ask and report what became of the
- * messages to one receiver (docs/internals/protocol-messages.md) */
+ * messages to one receiver (gossip/spec/messages.md) */
 #pragma once
 
 #include "addons/messaging/node/messages/message_retry.h"

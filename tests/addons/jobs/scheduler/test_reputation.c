@@ -116,7 +116,7 @@ Test(reputation, one_requester_neither_praises_nor_slanders)
     cr_assert_geq(score(), alone);
 }
 
-/* threat-model.md quotes the scores in this test, so update it if they change. */
+/* THREAT-MODEL.md quotes the scores in this test, so update it if they change. */
 Test(reputation, a_cheat_weighs_as_much_as_three_honest_jobs)
 {
     static const struct {
