@@ -75,7 +75,6 @@ SOURCES = {
         ("public-cost", "10,000 pages, one node: CPU per idle page (µs per second)"),
     "Memory per node with 100 instances (MB)":
         (CONSUL, "memory per node with 100 instances (PSS, MB)"),
-    "Lookups per second, of 100 instances each": (CONSUL, "lookups per second, 100 instances"),
     "Writes and heartbeats that failed in a run with faults":
         ("faults", "writes and heartbeats that failed or timed out"),
     "Stale reads during a fault": ("faults", "stale reads during a fault"),
@@ -95,8 +94,7 @@ def expected_row(title: str) -> str:
     ours, _, theirs, ratio = measured(*SOURCES[title])
     if ratio[:1].isalpha():
         return f"| {title} | {ours} | {theirs} |"
-    is_lower = ratio != "" and float(ratio.replace(",", "")) < 1
-    if is_lower != title.startswith("Lookups per second"):
+    if ratio != "" and float(ratio.replace(",", "")) < 1:
         return f"| {title} | **{ours}** | {theirs} |"
     return f"| {title} | {ours} | **{theirs}** |"
 

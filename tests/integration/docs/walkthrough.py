@@ -49,14 +49,15 @@ class Step(NamedTuple):
 
 def steps_of(page):
     """Returns all command blocks in order, each with the output that the page shows for it.
-    Web pages need a browser, so test_documented_examples.py runs them."""
+    HTML and JavaScript need a browser, so test_documented_examples.py and
+    test_worker_guide.py run them."""
     steps, heading = [], ""
     for title, _, language, fenced, indented in PARTS.findall(page):
         if title:
             heading = title
         elif indented or language == "sh":
             steps.append(Step(heading, textwrap.dedent(indented or fenced)))
-        elif language != "html":
+        elif language not in ("html", "js"):
             is_output = language in ("text", "json") and steps and steps[-1].printed is None
             assert is_output, f"neither commands nor their output: {fenced}"
             steps[-1] = steps[-1]._replace(printed=fenced)

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+import manual
 from cpu_share import ONE_AT_A_TIME, larger_cpu_share
 from dialogue import Program
 from harness import wait_until
@@ -58,6 +59,14 @@ class Page(Frame):
     def run(self, numbers: str = "") -> str:
         self.click(numbers)
         return self.result()
+
+
+def readme_page() -> str:
+    """Returns a page that runs the README's request to a pool, and shows the reply."""
+    blocks = manual.parse((manual.ROOT / "README.md").read_text(encoding="utf-8"))
+    (code,) = [block.text for block in blocks if block.language == "js"]
+    return f"""<!doctype html><output id="result"></output><script type="module">{code}
+        result.value = new Float32Array(data).join(' ');</script>"""
 
 
 def holder_of(number: int, workers: list[Program]) -> Program:
@@ -130,6 +139,7 @@ def test_page_gets_results_from_only_its_workers(tmp_path: Path) -> None:
                 ids = {worker: worker.says(PRINTED_ID) for worker in (first, second)}
                 page = Page(browser, "page")
                 check_requests(page, [first, second])
+                assert Page(browser, "readme", readme_page()).result() == "31 32"
                 relayed = lab.browser("relayed", "no UDP")  # the workers take only UDP
                 assert Page(relayed, "relayed").run() == "31 32"
                 survivor = check_request_survives_kill(page, [first, second])
