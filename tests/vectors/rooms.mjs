@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* rooms.mjs - prints the `rooms` of peer-security.json
  *
- * It follows docs/reference/peer-security.md, and shares no code or API with either client. */
+ * It follows clients/PROTOCOL.md, and shares no code or API with either client. */
 import { createCipheriv, createECDH, createHash, createPrivateKey, createPublicKey, hkdfSync,
          pbkdf2Sync, sign } from 'node:crypto';
 

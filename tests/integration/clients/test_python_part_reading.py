@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """How Python's parts() and request() read a streamed reply, from a handler that is the test. The
-frames follow docs/reference/requests.md."""
+frames follow clients/PROTOCOL.md."""
 
 import asyncio
 import json

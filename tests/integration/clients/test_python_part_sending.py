@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """How a Python handler streams a reply, to a caller that is the test. The frames follow
-docs/reference/requests.md."""
+clients/PROTOCOL.md."""
 
 import asyncio
 import contextlib

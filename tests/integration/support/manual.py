@@ -20,7 +20,8 @@ from typing import NamedTuple
 ROOT = Path(__file__).resolve().parents[3]
 DOCS = ROOT / "docs"
 # The manual's pages for implementers.
-BESIDE_THE_CODE = ("ARCHITECTURE.md", "RECIPES.md", "THREAT-MODEL.md", "gossip/**/*.md")
+BESIDE_THE_CODE = ("ARCHITECTURE.md", "RECIPES.md", "THREAT-MODEL.md", "gossip/**/*.md",
+                   "clients/PROTOCOL.md")  # fmt: skip
 BLOCK = re.compile(r"(?:<!-- example: ([\w-]+) -->\n+)?^( *)```(.*)\n((?:.*\n)*?)\2```$", re.M)
 
 

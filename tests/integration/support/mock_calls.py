@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Calls to a Python handler whose other side is the test, on mock channels. They need no network
-and no aiortc. The frames follow docs/reference/requests.md, and not the client's own encoder."""
+and no aiortc. The frames follow clients/PROTOCOL.md, and not the client's own encoder."""
 
 import asyncio
 import collections

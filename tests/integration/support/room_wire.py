@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Plays the members of a room by hand. It follows docs/reference/peer-security.md, and shares no
+"""Plays the members of a room by hand. It follows clients/PROTOCOL.md, and shares no
 code with the libraries."""
 
 from __future__ import annotations

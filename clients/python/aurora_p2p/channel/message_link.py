@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Carries headers with data of any size over one call, on channels that the program never sees.
 
-docs/reference/rooms.md describes the protocol. The link gives a header no meaning, and neither
+clients/PROTOCOL.md describes the protocol. The link gives a header no meaning, and neither
 confirms nor repeats anything.
 """
 

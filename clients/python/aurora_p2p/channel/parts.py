@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What the two ends of a streamed reply share: the cost of a frame, and the joining of parts.
 
-docs/reference/requests.md describes the protocol.
+clients/PROTOCOL.md describes the protocol.
 """
 
 from __future__ import annotations

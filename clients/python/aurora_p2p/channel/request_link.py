@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Routes the frames of one call: replies to the sender, and requests to the shared handler.
 
-docs/reference/requests.md describes the protocol.
+clients/PROTOCOL.md describes the protocol.
 """
 
 from __future__ import annotations

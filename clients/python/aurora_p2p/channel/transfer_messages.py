@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What the two ends of a transfer share: its messages, its progress and its queue.
 
-docs/reference/webrtc.md describes the protocol.
+clients/PROTOCOL.md describes the protocol.
 """
 
 from __future__ import annotations

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Signs and verifies signalling messages, as docs/reference/peer-security.md specifies."""
+"""Signs and verifies signalling messages, as clients/PROTOCOL.md specifies."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """One member of a room: its events, and joining and leaving.
 
-docs/reference/rooms.md describes the protocol.
+clients/PROTOCOL.md describes the protocol.
 """
 
 from __future__ import annotations

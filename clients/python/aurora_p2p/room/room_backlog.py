@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The messages that one member has not confirmed yet, and how they are cut into frames.
 
-docs/reference/rooms.md describes the protocol.
+clients/PROTOCOL.md describes the protocol.
 """
 
 from __future__ import annotations

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The keys of a room and its members, as docs/reference/peer-security.md specifies.
+"""The keys of a room and its members, as clients/PROTOCOL.md specifies.
 
 No password or secret key must appear in logs or errors. The package `cryptography` comes with
 aiortc, which only programs that use WebRTC install, so it is imported on first use.

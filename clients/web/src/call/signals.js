@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* signals.js - the signalling messages of WebRTC calls, and their descriptions
  *
- * docs/reference/webrtc.md, "Signalling protocol", describes them. */
+ * clients/PROTOCOL.md, "Signalling protocol", describes them. */
 import { supportedCompression } from './sdp_compression.js';
 import { encodeText, hexOf } from '../base/encoding.js';
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* signatures.js - signs and verifies the signalling of peers whose ID is their public key
  *
- * docs/reference/peer-security.md, "Signed signals", describes the signed text. */
+ * clients/PROTOCOL.md, "Signed signals", describes the signed text. */
 import { bytesOfHex, encodeFields, encodeText, hexOf } from '../base/encoding.js';
 import { webCrypto } from '../base/host.js';
 import { isSignedBy } from '../base/identity_keys.js';

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* frames.js - the formats of the hidden channels, and the only code that reads their raw fields
  *
- * docs/reference/room-messages.md, "Protocol", and docs/reference/webrtc.md, "Transfer protocol",
+ * clients/PROTOCOL.md, "Message protocol" and "Transfer protocol",
  * describe them. A parser returns null for malformed input, and otherwise fields of fixed types. */
 import { encodeText } from '../base/encoding.js';
 

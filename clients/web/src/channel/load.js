@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* load.js - how the two sides of one call learn whether the other one takes further requests
  *
- * docs/reference/requests.md, "Load and draining", describes the frames. */
+ * clients/PROTOCOL.md, "Load and draining", describes the frames. */
 import { AuroraError } from '../base/error.js';
 import { onAbort } from '../base/timers.js';
 import { checkOpen, closedError } from './transfer_protocol.js';

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* message_link.js - carries JSON or bytes of any size over one call, on channels of its own
  *
- * docs/reference/room-messages.md, "Protocol", describes the frames. */
+ * clients/PROTOCOL.md, "Message protocol", describes the frames. */
 import { encodeFrame, parseFrame } from './frames.js';
 import { holdEvents } from './held_events.js';
 import { decodeJson } from './payload.js';

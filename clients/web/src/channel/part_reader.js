@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* part_reader.js - holds the frames of one streamed reply, and returns credit as they are read
  *
- * docs/reference/requests.md, "Request protocol", describes the frames. */
+ * clients/PROTOCOL.md, "Request protocol", describes the frames. */
 import { sizeLimitOf } from './budget.js';
 import { FRAME_MAX_BYTES, PART_OVERHEAD_BYTES } from './frames.js';
 import { decodeJson } from './payload.js';

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* part_sender.js - sends the parts of one reply, as far as the caller's credit allows
  *
- * docs/reference/requests.md, "Request protocol", describes the frames. */
+ * clients/PROTOCOL.md, "Request protocol", describes the frames. */
 import { isBlob } from '../base/encoding.js';
 import { onAbort } from '../base/timers.js';
 import { PART_OVERHEAD_BYTES, encodeFrame } from './frames.js';

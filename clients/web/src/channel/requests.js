@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* requests.js - sends the requests of one call, and matches them with their replies
  *
- * docs/reference/requests.md, "Request protocol", describes the frames. */
+ * clients/PROTOCOL.md, "Request protocol", describes the frames. */
 import { AuroraError, oldPeerError } from '../base/error.js';
 import { sizeLimitOf } from './budget.js';
 import { CallLoad, DRAINING } from './load.js';

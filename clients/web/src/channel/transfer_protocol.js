@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* transfer_protocol.js - what the two ends of a transfer share: messages, options and errors
  *
- * docs/reference/webrtc.md, "Transfer protocol", describes the messages. */
+ * clients/PROTOCOL.md, "Transfer protocol", describes the messages. */
 import { AuroraError, invalid } from '../base/error.js';
 import { reported } from '../base/events.js';
 import { checkNames } from '../base/options.js';

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* cipher.js - the keys of a room and of one member, which seal and open its messages
  *
- * docs/reference/peer-security.md, "Sealed rooms", describes the format. */
+ * clients/PROTOCOL.md, "Sealed rooms", describes the format. */
 import { base64Of, bytesOfBase64, encodeFields, encodeText, hexOf } from '../base/encoding.js';
 import { decodeJson } from '../channel/payload.js';
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* group_message.js - checks the fields of what a member publishes to a room's groups
  *
- * docs/reference/rooms.md, "Room protocol", describes them. The calls parse `rtc` themselves. */
+ * clients/PROTOCOL.md, "Room protocol", describes them. The calls parse `rtc` themselves. */
 import { encodeText } from '../base/encoding.js';
 import { END_NOT_ADMITTED } from '../call/signals.js';
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* lane.js - sends one member's ordered messages, or its files: in order, in pieces, and pipelined
  *
- * docs/reference/room-messages.md, "Protocol", describes the frames. */
+ * clients/PROTOCOL.md, "Message protocol", describes the frames. */
 import { isBlob } from '../base/encoding.js';
 import { invalid } from '../base/error.js';
 import { Fifo } from '../base/fifo.js';

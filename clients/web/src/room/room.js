@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* room.js - one member of a room, which keeps one channel to each other member
  *
- * docs/reference/rooms.md, "Room protocol", describes the messages. */
+ * clients/PROTOCOL.md, "Room protocol", describes the messages. */
 import { Calls, parseConnectOptions } from '../call/manager.js';
 import { AuroraError, isNodeFault } from '../base/error.js';
 import { Emitter, reported } from '../base/events.js';

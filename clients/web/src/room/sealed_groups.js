@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* sealed_groups.js - seals what a member publishes, and passes on what is genuine and new
  *
- * docs/reference/peer-security.md, "Sealed rooms", describes the checks. */
+ * clients/PROTOCOL.md, "Sealed rooms", describes the checks. */
 import { withProtection } from '../call/protected_transport.js';
 import { PUBLIC_KEY, VERSION } from './cipher.js';
 import { identityOf } from './credentials.js';
