@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Compares the discovery rows of performance.md with the last release, in a few minutes.
+"""Compares the discovery rows of tests/bench/README.md with the last release, in a few minutes.
 
 The large sizes are reduced. Deployments, and faults other than a killed node, are left out, because
 they depend on timers, and would take many more rounds: see `tests/bench/against OTHER detector`."""

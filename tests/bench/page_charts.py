@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Draws the charts at the top of docs/reference/performance.md, from the results of its tables."""
+"""Draws the charts at the top of docs/reference/performance.md, from the stored results."""
 
 from __future__ import annotations
 

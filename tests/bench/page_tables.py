@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Lays out the tables of docs/reference/performance.md, without constant or empty columns."""
+"""Lays out the tables of tests/bench/README.md, without constant or empty columns."""
 
 from __future__ import annotations
 

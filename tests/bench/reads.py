@@ -26,7 +26,7 @@ from table import row
 COUNTS = (10, 100, 1000)
 # Numbers of peers whose response can be sent with a single system call, as bare_server requires.
 SENT_AT_ONCE = (10, 100)
-TYPICAL = 100  # the size of the response in docs/reference/performance.md
+TYPICAL = 100  # the size of the response in tests/bench/README.md
 SECONDS = 2
 WRITES_PER_S = 1000
 TTL_S = 86400  # TTL of the Redis keys; longer than any run

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The CPU time of every interface just after a write, as the registry grows, and of one change to a
-watched service. docs/reference/performance.md describes the method.
+watched service. tests/bench/README.md describes the method.
 
 READS=REGEX in the environment selects rows, and SIZES=1000,10000 the numbers of peers."""
 

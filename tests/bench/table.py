@@ -11,7 +11,7 @@ import statistics
 import time
 
 DEMAND = re.compile(r"(ratio|value) (>=|<=) ([0-9.]+)")
-# What a side needs to win a row. docs/reference/performance.md states this rule for its readers.
+# What a side needs to win a row. tests/bench/README.md states this rule for its readers.
 WIN_FACTOR = 1.05
 WIN_SHARE_OF_ROUNDS = 0.8  # so that one disturbed round of five does not decide
 TIE_FACTOR_MAX = 1.2  # if the results differ by more, a row without a winner is too noisy

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The performance page's tables and charts show the stored measurements, and nothing else."""
+"""The published tables and charts show the stored measurements, and nothing else."""
 
 from __future__ import annotations
 
@@ -16,6 +16,9 @@ import manual
 ROOT = manual.DOCS.parent
 PAGE = manual.DOCS / "reference/performance.md"
 TEXT = PAGE.read_text(encoding="utf-8")
+BENCHMARKS = ROOT / "tests/bench/README.md"
+BENCHMARKS_TEXT = BENCHMARKS.read_text(encoding="utf-8")
+TABLE = re.compile(r"<!-- bench .*?<!-- end -->", re.S)
 CHARTS = [(PAGE.parent / link).resolve() for link in re.findall(r"\]\((\S+\.svg)\)", TEXT)]
 
 
@@ -27,14 +30,14 @@ def test_page_and_charts_are_what_make_figures_writes(tmp_path: Path) -> None:
     shutil.copy(PAGE, tmp_path / "docs/reference")
     subprocess.run([tmp_path / "tests/bench/figures"], env={"BUILD": str(tmp_path)}, check=True)
     assert {path.name for path in CHARTS} == {path.name for path in tmp_path.glob("docs/images/*")}
-    for path in (PAGE, *CHARTS):
+    for path in (PAGE, BENCHMARKS, *CHARTS):
         written = (tmp_path / path.relative_to(ROOT)).read_text(encoding="utf-8")
         assert path.read_text(encoding="utf-8") == written, f"{path.name}: run make figures"
 
 
 @pytest.mark.parametrize("chart", CHARTS, ids=lambda path: path.name)
 def test_bars_are_proportional_to_figures_of_one_table(chart: Path) -> None:
-    tables = re.findall(r"<!-- bench .*?<!-- end -->", TEXT, re.S)
+    tables = TABLE.findall(BENCHMARKS_TEXT)
     panels = ElementTree.parse(chart).findall("{*}g")
     assert panels
     for panel in panels:
@@ -48,7 +51,14 @@ def test_bars_are_proportional_to_figures_of_one_table(chart: Path) -> None:
         assert widths == pytest.approx([max(widths) * one / max(sizes) for one in sizes], abs=0.02)
 
 
-def test_every_table_names_its_clients() -> None:
-    introductions = re.findall(r"((?:.+\n)+)\n<!-- bench ", TEXT)
-    assert len(introductions) == TEXT.count("<!-- bench ") > 0
+def test_manual_only_repeats_tables_of_the_benchmarks() -> None:
+    """`make bench-page` would not measure a table that only the manual has."""
+    repeated = set(TABLE.findall(TEXT))
+    assert repeated and repeated <= set(TABLE.findall(BENCHMARKS_TEXT))
+
+
+@pytest.mark.parametrize("page", [TEXT, BENCHMARKS_TEXT], ids=["manual", "benchmarks"])
+def test_every_table_names_its_clients(page: str) -> None:
+    introductions = re.findall(r"((?:.+\n)+)\n<!-- bench ", page)
+    assert len(introductions) == page.count("<!-- bench ") > 0
     assert [text for text in introductions if not text.startswith("Clients: ")] == []

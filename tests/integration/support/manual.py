@@ -21,7 +21,7 @@ ROOT = Path(__file__).resolve().parents[3]
 DOCS = ROOT / "docs"
 # The manual's pages for implementers.
 BESIDE_THE_CODE = ("ARCHITECTURE.md", "RECIPES.md", "THREAT-MODEL.md", "gossip/**/*.md",
-                   "clients/PROTOCOL.md")  # fmt: skip
+                   "clients/PROTOCOL.md", "tests/bench/README.md")  # fmt: skip
 BLOCK = re.compile(r"(?:<!-- example: ([\w-]+) -->\n+)?^( *)```(.*)\n((?:.*\n)*?)\2```$", re.M)
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""tests/bench/figures writes the tables of docs/reference/performance.md from results."""
+"""tests/bench/figures writes the published tables from results."""
 
 from __future__ import annotations
 
@@ -39,6 +39,7 @@ between
 <!-- end -->
 after
 """
+SUMMARY = "<!-- bench shares: . -->\n<!-- end -->\n"
 SHARES = "| failed | 1 of 1,000 | 4 of 2,000 | 0.5 |"
 STORED = {names: {"source": "earlier", "results": [[what, "1", "", "", ""]]} for names, what in
           {"some-part": "old", "some-part never-measured": "kept", "no-rival": "kept"}.items()}
@@ -56,14 +57,16 @@ def row(what: str, **more: object) -> dict[str, object]:
 
 def written(tmp_path: pathlib.Path, *words: str, status: int = 0) -> str:
     """Runs the program in a copy of its files. Returns the page that it has changed."""
-    page, bench = tmp_path / "docs/reference/performance.md", tmp_path / "tests" / "bench"
-    page.parent.mkdir(parents=True)
-    page.write_text(PAGE)
-    page.with_name("node.md").write_text(QUOTED.format(1, 2))
+    summary, bench = tmp_path / "docs/reference/performance.md", tmp_path / "tests" / "bench"
+    summary.parent.mkdir(parents=True)
+    summary.write_text(SUMMARY)
+    summary.with_name("node.md").write_text(QUOTED.format(1, 2))
     for folder in ("measured", "images"):
         (tmp_path / "docs" / folder).mkdir()
     (tmp_path / "docs/measured/performance.json").write_text(json.dumps(STORED))
     shutil.copytree(BENCH, bench)
+    page = bench / "README.md"
+    page.write_text(PAGE)
     (bench / "run").write_text(RUN)
     machine = {"cpu": "A CPU", "cores": 2, "date": "2026-12-21T12:00:00+00:00"}
     rivals = [("nginx", 40000, 2.07), ("slow", 1, 82800), ("Redis", 0, None), ("h2o", 7e4, 1)]
@@ -123,6 +126,11 @@ def test_a_measurement_reaches_both_table_and_chart(tmp_path: pathlib.Path) -> N
         "Aurora", "20", "hand-paced", "20.5 (tie)", "PeerJS", "5"]  # fmt: skip
 
 
+def test_a_measurement_reaches_the_table_that_the_manual_repeats(tmp_path: pathlib.Path) -> None:
+    written(tmp_path)
+    assert SHARES in (tmp_path / "docs/reference/performance.md").read_text()
+
+
 def test_an_unmeasured_table_has_no_figures(tmp_path: pathlib.Path) -> None:
     assert "Not measured yet. `make bench-page ONLY=transfers`" in written(tmp_path, "some-part")
     assert "<text" not in (tmp_path / "docs/images/performance-browsers.svg").read_text()
@@ -156,7 +164,7 @@ def test_a_failed_measurement_keeps_its_table_and_stops_no_other(tmp_path: pathl
 
 
 def test_the_page_names_parts_that_there_are() -> None:
-    page = (ROOT / "docs/reference/performance.md").read_text(encoding="utf-8")
+    page = (BENCH / "README.md").read_text(encoding="utf-8")
     named = " ".join(re.findall(r"<!-- bench ([^:]+): ", page)).split()
     parts = harness.run(BENCH / "run", "--help", env={**os.environ, "COLUMNS": "9999"}).split()
     assert named and set(named) <= set(parts)
