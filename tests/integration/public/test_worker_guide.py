@@ -14,7 +14,7 @@ from cpu_share import ONE_AT_A_TIME, larger_cpu_share
 from dialogue import Program
 from harness import wait_until
 from home_workers import Frame, Home, example, wait_listed
-from public_lab import REQUIREMENTS, UP, Lab, public_lab
+from public_lab import NAME, REQUIREMENTS, UP, Lab, public_lab
 from rtc_peers import TIMEOUT_S, Runtime
 
 pytestmark = [pytest.mark.extended("needs root, a browser and npm"), ONE_AT_A_TIME, *REQUIREMENTS]
@@ -65,6 +65,7 @@ def readme_page() -> str:
     """Returns a page that runs the README's request to a pool, and shows the reply."""
     blocks = manual.parse((manual.ROOT / "README.md").read_text(encoding="utf-8"))
     (code,) = [block.text for block in blocks if block.language == "js"]
+    code = code.replace("discovery.example.net", NAME)
     return f"""<!doctype html><output id="result"></output><script type="module">{code}
         result.value = new Float32Array(data).join(' ');</script>"""
 
