@@ -199,7 +199,7 @@ testScene('an error follows the parts before it', async ({ anna, handle, advance
                    [2, 'worker: broken', 'failed', 2]);
   const small = anna.owner.channels.find(({ label }) => label === 'small');
   assert.deepEqual(small.arrived.map(parseHeader).filter(({ type }) => type === 'error')
-    .map(({ seq }) => seq), [10, 10]);
+    .map(({ seq }) => seq), [17, 17]);
 });
 
 testScene('an end or error that overtakes the parts waits for them', async (scene) => {

@@ -5,10 +5,10 @@
 import { isBlob } from '../base/encoding.js';
 import { onAbort } from '../base/timers.js';
 import { PART_OVERHEAD_BYTES, encodeFrame } from './frames.js';
-import { SMALL_MAX_BYTES } from './payload.js';
 
-/* A part's later frames have no description, and so have room for more data. */
-const PIECE_BYTES = 63 << 10;
+
+/* A chat message waits for the frame that is being sent, so frames are kept short. */
+const PIECE_BYTES = 32 << 10;
 /* A Blob is read in blocks, so that it need not fit in memory. */
 const BLOCK_BYTES = 1 << 20;
 
@@ -63,7 +63,7 @@ export class PartSender {
         block = new Uint8Array(await source.slice(offset, offset + BLOCK_BYTES).arrayBuffer());
         if (block.length === 0) throw new Error('the file has become shorter');
       }
-      const piece = block.subarray(0, offset > 0 ? PIECE_BYTES : SMALL_MAX_BYTES), { seq } = this;
+      const piece = block.subarray(0, PIECE_BYTES), { seq } = this;
       const frame = offset > 0 ? encodeFrame({ ...header, seq }, undefined, piece)
         : encodeFrame({ ...header, seq, size: piece.length < size ? size : undefined }, payload,
                       piece);
