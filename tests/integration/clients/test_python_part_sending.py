@@ -4,10 +4,15 @@ clients/PROTOCOL.md."""
 
 import asyncio
 import contextlib
+import http.client
 import io
 import json
+import mmap
+import os
 import sqlite3
+import tempfile
 import threading
+import types
 
 import pytest
 
@@ -141,12 +146,60 @@ async def test_reused_buffer_is_sent_as_it_was_at_its_yield(serve):
     assert [one[0].get("size") for one in frames(call)] == [100_000, None, None] * 2
 
 
-async def test_binary_file_is_read_in_blocks_and_closed(serve):
-    file = io.BytesIO(bytes(300_000))
+@pytest.mark.parametrize("create", [
+    io.BytesIO, tempfile.TemporaryFile, tempfile.NamedTemporaryFile, tempfile.SpooledTemporaryFile,
+])  # fmt: skip
+async def test_binary_file_is_read_in_blocks_and_closed(serve, create):
+    file = create()
+    file.write(b"a\n" * 150_000)
+    file.seek(0)
     call = serve(lambda _: file)
     await last_frame(call)
     sizes = [header["size"] for header, _, _ in frames(call) if "size" in header]
     assert file.closed and sizes == [262_144, 37_856]
+
+
+@pytest.mark.parametrize("create, content, parts", [
+    (io.BytesIO, b"", [b""]), (io.StringIO, "", [b'""']),
+    (io.StringIO, "a\nb", [b'"a\\n"', b'"b"']),
+])  # fmt: skip
+async def test_empty_file_is_one_part_and_text_is_sent_in_lines(serve, create, content, parts):
+    call = serve(lambda _: create(content))
+    assert (await last_frame(call))["type"] == "end"
+    assert [data for _, data, _ in frames(call)] == parts
+
+
+async def test_mapped_file_is_a_plain_reply(serve):
+    with mmap.mmap(-1, 3) as mapped:
+        assert (await last_frame(serve(lambda _: mapped)))["type"] == "reply"
+
+
+async def assert_refused(call):
+    header = await last_frame(call)
+    assert header.get("code") == "failed" and "in a generator" in header["message"]
+    assert frames(call) == []
+
+
+async def test_http_response_is_refused_because_its_reads_hide_a_truncation(serve):
+    received = io.BufferedReader(io.BytesIO(b"HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nabc"))
+    response = http.client.HTTPResponse(types.SimpleNamespace(makefile=lambda _: received))
+    response.begin()
+    await assert_refused(serve(lambda _: response))
+    assert received.closed
+
+
+@pytest.mark.parametrize("mode", ["rb", "r"])
+async def test_silent_pipe_is_refused_and_closed(serve, mode):
+    reading, writing = os.pipe()
+    with open(reading, mode) as pipe, open(writing, "wb"):
+        await assert_refused(serve(lambda _: pipe))
+        assert pipe.closed
+
+
+async def test_asynchronous_reader_is_refused(serve):
+    reader = asyncio.StreamReader()
+    reader.feed_eof()
+    await assert_refused(serve(lambda _: reader))
 
 
 async def test_iterator_stays_on_the_thread_of_its_handler(serve):

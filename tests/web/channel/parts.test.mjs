@@ -357,6 +357,28 @@ test('a file that is cancelled before it turns out to be missing ends no program
   await closed;
 });
 
+test('an empty stream has one empty part, if its type is known', async () => {
+  const empty = (options) => new Readable({ read() { this.push(null); }, ...options });
+  const start = (controller) => controller.close();
+  for (const [stream, expected] of [
+    [empty(), [new Uint8Array()]], [empty({ encoding: 'utf8' }), ['']],
+    [new Blob([]).stream(), [new Uint8Array()]], [new Blob(['a']).stream(), [Uint8Array.of(97)]],
+    [empty({ objectMode: true }), []], [new ReadableStream({ start }), []],
+  ]) {
+    const items = [];
+    await readSource(sourceOf(stream), async (item) => { items.push(item); },
+                     new AbortController().signal, { now: () => 0 });
+    assert.deepEqual(items, expected);
+  }
+});
+
+testScene('one empty part is joined to empty bytes', async ({ anna, handle, advance }) => {
+  handle(() => [new Uint8Array()].values());
+  const reply = anna.request(null);
+  await advance(1000);
+  assert.deepEqual((await reply).data, new ArrayBuffer(0));
+});
+
 test('a producer that never waits gives the event loop its turns', async () => {
   const events = [];
   const timers = { now: () => 6 * events.length, defer: (run) => run(events.push('turn')) };

@@ -7,18 +7,17 @@ import asyncio
 import collections
 import functools
 import inspect
-import io
 import time
 from collections.abc import AsyncIterable, Iterator
-from typing import Any, Awaitable, Callable
+from typing import Any, Awaitable
 
 from ..base.errors import log
 from ..base.loop import Changing
+from .file_parts import file_parts, is_file, refusal
 from .payload import Payload, encode_payload
 from .request_threads import Lease
 from .transfer_messages import Transfer
 
-FILE_PART_BYTES = 256 * 1024  # iterating over a binary file would yield lines, of any length
 # Waking a thread costs as much as sending a token, so an iterator makes a batch of parts once that
 # many in a row were fast. A slow one must not continue yet: it may hold Python's global lock, and
 # so delay the part that it has just yielded.
@@ -31,8 +30,12 @@ def encode_reply(result: Any) -> Payload | PartSource:
     data, description = result if isinstance(result, Transfer) else (result, None)
     if isinstance(data, AsyncIterable):
         return _AsyncSource(data, description)
+    if is_file(data):
+        if inspect.iscoroutinefunction(data.read):
+            return _AsyncSource(data, description)
+        return _ThreadSource(data, file_parts(data), description)
     if isinstance(data, Iterator):
-        return _ThreadSource(data, description)
+        return _ThreadSource(data, data, description)
     return encode_payload(data, description)
 
 
@@ -61,6 +64,8 @@ class _AsyncSource(PartSource):
 
     async def next(self, thread: Lease) -> Payload | None:
         if self._iterator is None:
+            if is_file(self._stream):
+                raise refusal(self._stream)
             self._iterator = self._stream.__aiter__()
         try:
             return self._encode(await self._iterator.__anext__())
@@ -83,15 +88,12 @@ class _AsyncSource(PartSource):
 class _ThreadSource(PartSource):
     """Stays on the handler's thread, as an SQLite cursor or `with torch.no_grad()` requires."""
 
-    def __init__(self, stream: Any, description: Any) -> None:
+    def __init__(self, stream: Any, iterator: Iterator[Any], description: Any) -> None:
         super().__init__(stream, description)
-        self._iterator = stream
+        self._iterator: Any = iterator
         self._ready: collections.deque[Payload | Exception | None] = collections.deque()
         self._batch: asyncio.Future[None] | None = None
         self._changing, self._is_closed, self._fast_count = Changing(), False, 0
-        if isinstance(stream, (io.BufferedIOBase, io.RawIOBase)):
-            read: Callable[[int], Any] = getattr(stream, "read1", stream.read)
-            self._iterator = iter(functools.partial(read, FILE_PART_BYTES), b"")
 
     async def next(self, thread: Lease) -> Payload | None:
         while not self._ready:

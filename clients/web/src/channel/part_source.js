@@ -7,19 +7,46 @@ const TURN_MS = 10;
 
 /** @typedef {{next: () => any, close: () => unknown}} Source */
 
+/** Only a byte stream has a reader of this mode. @param {ReadableStream} stream */
+function isByteStream(stream) {
+  try {
+    stream.getReader({ mode: 'byob' }).releaseLock();
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Gives a stream without items one empty part, so that the caller learns its type.
+ * @param {() => any} next @param {string | Uint8Array} empty @returns {() => any} */
+function withEmptyPart(next, empty) {
+  let isFirst = true;
+  const first = async () => {
+    isFirst = false;
+    const step = await next();
+    return step.done ? { done: false, value: empty } : step;
+  };
+  return () => (isFirst ? first() : next());
+}
+
 /** Returns nothing for a plain reply, which strings, bytes and arrays are although they are
  * iterable. @param {any} value @returns {Source | undefined} */
 export function sourceOf(value) {
   /* Unlike its iterator, which Safari lacks, a stream's reader can cancel while it waits. */
   if (typeof value?.getReader === 'function') {
-    const reader = value.getReader();
-    return { next: () => reader.read(), close: () => reader.cancel() };
+    const hasBytes = isByteStream(value), reader = value.getReader(), read = () => reader.read();
+    return {
+      next: hasBytes ? withEmptyPart(read, new Uint8Array()) : read,
+      close: () => reader.cancel(),
+    };
   }
   const iterator = value?.[Symbol.asyncIterator]?.()
     ?? (typeof value?.next === 'function' && value);
   if (!iterator) return undefined;
+  const next = () => iterator.next();
   return {
-    next: () => iterator.next(),
+    next: value.readableObjectMode === false
+      ? withEmptyPart(next, value.readableEncoding ? '' : new Uint8Array()) : next,
     close() {
       /* The iterator of a Node.js stream would wait for data. A late error must not end the
        * program, as that of a file that turns out to be missing. */
