@@ -89,8 +89,23 @@ async def test_only_healthy_keys_are_called_and_the_error_counts_the_others():
         MockWorker(site, **fields)
     started_at, error = now(), await failure(site.pool().request(1))
     assert error.code == "nobody" and 30 <= now() - started_at <= 31 and not site.call_counts
-    assert str(error).endswith("found 1 in maintenance, 1 unhealthy, 2 without a health report, "
-                               "1 without an identity")  # fmt: skip
+    assert ("found 1 in maintenance, 1 unhealthy, 2 without a health report, "
+            "1 without an identity") in str(error)  # fmt: skip
+
+
+@pytest.mark.parametrize("fields, has_advice", [
+    ({"peer_id": "plain"}, True), ({"health": "unknown"}, True),
+    ({"health": "unhealthy"}, False), ({"maintenance": True}, False),
+])  # fmt: skip
+def test_only_a_worker_that_is_not_set_up_causes_advice(fields, has_advice):
+    @simulated
+    async def check():
+        site = MockSite()
+        MockWorker(site, **fields)
+        message = str(await failure(site.pool().request(1, timeout=1)))
+        assert "found 1" in message and ("set_health" in message) == has_advice
+
+    check()
 
 
 @simulated

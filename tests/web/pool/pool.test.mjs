@@ -47,6 +47,17 @@ testPool('a filter cannot weaken the guarantee, and bad options fail', async (sc
   }
 });
 
+for (const [worker, hasAdvice] of [[{ id: 'plain' }, true],
+  [{ record: { health: 'unknown' } }, true], [{ record: { health: 'unhealthy' } }, false],
+  [{ record: { maintenance: true } }, false]]) {
+  testPool(`advice on setting up fits the worker ${JSON.stringify(worker)}`, async (scene) => {
+    scene.addWorker(1, worker);
+    const { error } = await scene.settle(scene.addPool().request(1, { timeout: 1000 }));
+    assert.match(error.message, /found 1/);
+    assert.equal(error.message.includes('setHealth'), hasAdvice);
+  });
+}
+
 testPool('an empty pool says what it has found, and takes a worker that joins', async (scene) => {
   const ask = (options) => scene.settle(scene.addPool().request(1, options));
   assert.match((await ask({ timeout: 1000 })).error.message, /no peer matches archetype=work/);

@@ -110,6 +110,8 @@ class Members:
         records = await self._list([*any_health, ("sample", str(FINDINGS_SAMPLE))])
         counts = collections.Counter(filter(None, map(_objection, records)))
         found = ", ".join(f"{count} {objection}" for objection, count in sorted(counts.items()))
+        if counts.keys() & {"without an identity", "without a health report"}:
+            found += ' (a worker needs the option identity, and must call set_health("healthy"))'
         return f"found {found}" if found else "no peer matches"
 
     def forget(self, peer_id: str) -> None:

@@ -40,7 +40,7 @@ export class Dispatcher {
   #waiting = [];
   /** By ID. @type {Map<string, PoolWorker>} */
   #workers = new Map();
-  /** Those whose answers the current round lacks. @type {Set<PoolWorker>} */
+  /** The workers whose answers the current round lacks. @type {Set<PoolWorker>} */
   #awaited = new Set();
   #hasReply = false;
   #calledAt = 0;

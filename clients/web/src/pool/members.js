@@ -136,8 +136,9 @@ export class Members {
       if (fault) counts.set(fault, (counts.get(fault) ?? 0) + 1);
     }
     if (counts.size === 0) return `no peer matches ${this.#query?.slice(1)}`;
-    return `found ${[...counts].map(([fault, count]) => `${count} ${fault}`).join(', ')} ` +
-      "(a worker needs the option identity, and must call setHealth('healthy'))";
+    const found = `found ${[...counts].map(([fault, count]) => `${count} ${fault}`).join(', ')}`;
+    if (!counts.has('without an identity') && !counts.has('without a health report')) return found;
+    return `${found} (a worker needs the option identity, and must call setHealth('healthy'))`;
   }
 
   /** Resolves with why the registry excludes a member, with '' if it does not, or with null if it
