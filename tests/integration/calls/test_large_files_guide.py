@@ -369,6 +369,43 @@ def test_changed_file_is_noticed_and_offered_as_a_new_one(visit: Visit, sending:
     assert receiver.stored_count() == 1
 
 
+def test_transfer_moves_to_another_sender_of_the_same_file(visit: Visit) -> None:
+    size = PIECE_BYTES + 1001
+    first, second, receiver = visit("firefox", "chromium sender", "chromium")
+    first.offer(size)
+    receiver.wait_for_text(FILE_NAME)
+    receiver.run("""const { request } = page.navigator.locks; // each offer asks for the lock
+        page.navigator.locks.request = function (...options) {
+          page.hasSecondOffer = true;
+          return request.apply(this, options);
+        };""")
+    second.offer(size)
+    second.hold_read(1)
+    receiver.wait_for("page.hasSecondOffer")
+    first.take_reads()
+    receiver.click("Accept")
+    receiver.wait_for(f"all('progress')[0].value === {PIECE_BYTES}")
+    second.close_page()
+    assert receiver.saved_hash(size) == expected_hash(size)
+    assert first.take_reads() == [1]
+
+
+def test_request_for_no_piece_does_not_alarm_the_sender(visit: Visit) -> None:
+    sender, receiver = visit("chromium sender", "chromium")
+    sender.offer(1001)
+    pages = receiver.browser.server.pages
+    original = pages["/page.html"]
+    try:
+        for index in ("-1", "0.5", "null"):
+            pages["/page.html"] = original.replace("offer.id, index", f"offer.id, index: {index}")
+            receiver.reload()
+            receiver.click("Accept")
+            receiver.wait_for_text("no such piece")
+    finally:
+        pages["/page.html"] = original
+    assert sender.run("return page.note.textContent;").startswith("Offering")
+
+
 def test_nothing_is_requested_without_consent_and_quota(visit: Visit) -> None:
     sender, receiver = visit("chromium sender", "chromium")
     sender.offer(1001)

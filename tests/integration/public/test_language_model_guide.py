@@ -121,10 +121,12 @@ def check_streams(chat: Chat, server: Server) -> None:
     reply = server.next_reply().start()
     first = {"role": "user", "content": "Why?"}
     assert reply.asked == {"model": MODEL, "messages": [first], "stream": True}
+    assert not chat.evaluate("return page.waiting.hidden")
     head, tail = delta(content=" blü").split(b"\xbc")
     reply.write(delta(role="assistant", content=None), b":\n\n", delta(reasoning_content="Hm"),
                 delta(content="<b>It's"), head)  # fmt: skip
     chat.wait_shown("\n<b>It's")
+    assert chat.evaluate("return page.waiting.hidden")
     reply.end(b"\xbc" + tail, delta(), event(choices=[], usage={}), DONE)
     assert chat.reply() == "<b>It's blü"
 
@@ -147,6 +149,7 @@ def check_stop(chat: Chat, server: Server) -> None:
         chat.evaluate("page.cancel.click()")
         reply.wait_closed()
         assert chat.reply() == (text or "")
+        assert chat.evaluate("return page.waiting.hidden")
 
 
 def check_failures(chat: Chat, server: Server, worker: Program) -> None:
