@@ -21,7 +21,7 @@ from .base.at_call import copies
 from .base.encoding import Snapshot
 from .base.errors import AuroraArgumentError, AuroraError, AuroraRefused, AuroraStopped, log
 from .base.handlers import GeneratorRefused, check_handler, complete_async
-from .base.loop import aside, awaited, closed_on_error, like, part_of, spawn
+from .base.loop import aside, awaited, closed_on_error, like, part_of
 from .base.loop_watch import LoopWatch
 from .base.weak import weakly
 from .call.admission import Admission, Admit
@@ -59,7 +59,6 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 CONNECT_TIMEOUT_S = 30.0
-DRAIN_REPORT_S = 1.0  # how long drain() waits for a node to take its health report
 # How long a callback can delay the next one about the same subject, which it may be waiting for.
 BUSY_S = 10.0
 CONSTRUCTOR = inspect.signature(AuroraP2PClient)
@@ -100,7 +99,6 @@ class AsyncAuroraP2PClient(Hearer):
         self._loop_watch = LoopWatch()
         self._handler = RequestHandler()
         self._handler.is_unhealthy = self.sync._registration.reports_unhealthy
-        self._drain_reports: set[asyncio.Task[None]] = set()
         self._has_warned_of_token = False
         self._is_ending = False
 
@@ -434,15 +432,8 @@ class AsyncAuroraP2PClient(Hearer):
         if timeout != math.inf:
             seconds("timeout", timeout)
         handlers = [self._handler, *(self._rooms.request_handlers if self._rooms else ())]
-        reporting = spawn(self._report_draining(), self._drain_reports)
-        await asyncio.gather(asyncio.wait({reporting}, timeout=min(timeout, DRAIN_REPORT_S)),
-                             *(drain_handler(one, timeout) for one in handlers))
-
-    async def _report_draining(self) -> None:
-        # Only a peer that has reported its health is known to have the right to do so.
-        if self.sync._registration.reports.get("health", {}).get("health") == "healthy":
-            with contextlib.suppress(AuroraError):
-                await self.set_health("unhealthy", "draining")
+        self.sync._life.is_drained = True
+        await asyncio.gather(*(drain_handler(one, timeout) for one in handlers))
 
     async def stop(self) -> None:
         """See AuroraP2PClient.stop()."""

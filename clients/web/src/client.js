@@ -4,7 +4,7 @@ import { noWebRtcError } from './base/error.js';
 import { Emitter } from './base/events.js';
 import { refuseOptions } from './base/options.js';
 import { whenPageIsCached } from './base/page_lifecycle.js';
-import { systemTimers, whenOnline, within } from './base/timers.js';
+import { systemTimers, whenOnline } from './base/timers.js';
 import { ClientCalls, checkCallOptions } from './call/client_calls.js';
 import { drainQueue, drainTimeoutOf } from './channel/drain.js';
 import { createNodes } from './client_nodes.js';
@@ -29,9 +29,6 @@ import { Rooms, parseRoomOptions } from './room/manager.js';
  * @typedef {(event: any, name: any) => unknown} Listener
  * @typedef {Parameters<PublishedClient['ask']>[0]} Wanted
  */
-
-/* How long drain() waits for a node to take its health report. */
-const DRAIN_REPORT_MS = 1000;
 
 /** @param {unknown} given the options, or only their `endpoints` @returns {ClientOptions} */
 function optionsOf(given) {
@@ -424,12 +421,9 @@ export class DiscoveryClient extends Emitter {
   /** @param {{timeout?: number}} [options] */
   async drain(options = {}) {
     const timeoutMs = drainTimeoutOf(options);
-    const drained = Promise.all([this.#calls.requestQueue, ...this.#rooms.requestQueues]
+    this.#registration.isDrained = true;
+    await Promise.all([this.#calls.requestQueue, ...this.#rooms.requestQueues]
       .map((queue) => drainQueue(queue, systemTimers, timeoutMs)));
-    /* Only a peer that has reported its health is known to have the right to do so. */
-    if (this.#description.reports.health.health === 'healthy')
-      await within(Math.min(timeoutMs, DRAIN_REPORT_MS), this.setHealth('unhealthy', 'draining'));
-    await drained;
   }
 
   async deregister() {

@@ -217,7 +217,6 @@ async def test_load_follows_the_workers_reports(cluster, tmp_path, kind):
         ]:
             await scene.run(script, work)
             assert (await scene.channel._ask_load()).refusal == refusal
-        assert await scene.caller.wait_for(health="unhealthy", timeout=60)
         await scene.run("close()", lambda worker: worker.close())
         with pytest.raises(AuroraLinkError, match="draining") as caught:
             await scene.channel.request(1)

@@ -184,11 +184,11 @@ def check_visitor_chooses_only_text(browser: Runtime, server: Server) -> None:
     reply.wait_closed()
 
 
-def check_sigterm(lab: Lab, chat: Chat, server: Server, worker: Program) -> None:
+def check_sigterm( chat: Chat, server: Server, worker: Program) -> None:
     chat.ask()
     reply = server.next_reply().start()
     worker.process.send_signal(signal.SIGTERM)
-    wait_listed(lab, "chat", "unhealthy")
+    worker.says("^draining$")
     reply.end(delta(content="Bye"), DONE)
     assert chat.reply() == "Bye"
     assert worker.process.wait(TIMEOUT_S) == 0
@@ -229,5 +229,5 @@ def test_page_shows_and_stops_the_models_tokens(tmp_path: Path) -> None:
                 wait_listed(lab, "chat", "unhealthy")
                 server.models.append(MODEL)
                 wait_listed(lab, "chat", "healthy")
-                check_sigterm(lab, chat, server, worker)
+                check_sigterm( chat, server, worker)
                 check_duration_limit(home, browser, server)

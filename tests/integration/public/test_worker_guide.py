@@ -110,10 +110,10 @@ def check_request_survives_kill(page: Page, workers: list[Program]) -> Program:
     return survivor
 
 
-def check_request_survives_sigterm(lab: Lab, page: Page, worker: Program, killed_id: str) -> None:
+def check_request_survives_sigterm(page: Page, impatient: Page, worker: Program) -> None:
     page.click("200 0 0")
     holder_of(200, [worker]).process.send_signal(signal.SIGTERM)
-    wait_listed(lab, "inference", "unhealthy", besides=[killed_id])
+    assert impatient.run().startswith("AuroraError")  # the worker refuses it, as it drains
     worker.tell("continue")
     assert page.result() == "200 0"
     assert worker.process.wait(TIMEOUT_S) == 0
@@ -144,8 +144,7 @@ def test_page_gets_results_from_only_its_workers(tmp_path: Path) -> None:
                 relayed = lab.browser("relayed", "no UDP")  # the workers take only UDP
                 assert Page(relayed, "relayed").run() == "31 32"
                 survivor = check_request_survives_kill(page, [first, second])
-                killed_id = ids[second if survivor is first else first]
-                check_request_survives_sigterm(lab, page, survivor, killed_id)
+                check_request_survives_sigterm(page, impatient, survivor)
             assert [line for line in impostor.lines if line.startswith("request")] == ["request 3"]
 
             host.sh(example("worker-site-can", "sh"))

@@ -38,7 +38,7 @@ from ..base.loop import now_s, wait_for, within
 from ..transport import websocket
 from ..transport.connection import Connection, Unheard
 from ..transport.keeper import Keeper
-from ..transport.nodes import Message, Nodes
+from ..transport.nodes import Message, Nodes, is_outage
 from . import missing_port
 from .arguments import DEFAULT_PORT
 from .confirmation import Confirmation, confirmation_in, write
@@ -82,6 +82,7 @@ class Life:
     is_made: bool = False  # the peer was registered by this client
     has_left: bool = False  # close() removed the peer; `with` or a heartbeat restores it
     is_kept: bool = False  # heartbeats are on
+    is_drained: bool = False  # the program has called drain()
     confirmation: Confirmation | None = None  # of the last successful write
     groups: set[str] = field(default_factory=set)  # joined groups; these need no registered peer
     _is_used: bool = False  # keep a connection open even without a registered peer, for groups
@@ -357,13 +358,17 @@ class Life:
         # A registration that is under way lacks the report, which must not overtake it.
         if self._registering and not was_registered:
             await self._registering.wait()
+        awaits_node = self.state == "starting" and self.is_kept
         try:
             await self.with_token(
                 lambda token: self._write("POST", f"{self._path}/health", report, token)
             )
             self._registration.written.add(kind)
-        except AuroraRefused as error:
-            if error.status != 404 or (was_registered and self.state == "registered"):
+        except AuroraError as error:
+            if awaits_node and is_outage(error):
+                return
+            is_unknown = isinstance(error, AuroraRefused) and error.status == 404
+            if not is_unknown or (was_registered and self.state == "registered"):
                 raise
 
     async def renew(self) -> None:
@@ -534,6 +539,8 @@ class Life:
     async def end(self, others_keep: bool = False) -> None:
         """Removes the peer from the cluster, or, with `others_keep`, only if no other program
         shares it. If this raises AuroraError, the lease expires by itself."""
+        # A drained worker may have a successor, which DELETE would remove.
+        is_restart = others_keep and self.is_drained and self.is_kept
         if others_keep and self.is_made:
             with contextlib.suppress(AuroraUnavailable):
                 # Connect first, because only a message over a connection can ask the node to keep
@@ -550,8 +557,11 @@ class Life:
         self.is_made = False
         reason = "the lease will expire on its own"
         try:
-            how = {"others_keep": True} if others_keep else {}
-            if await self._ask_home("goodbye", how) is None:
+            how: Message = {"others_keep": True} if others_keep else {}
+            # `exit` keeps the maintenance. Like a health report, it needs a private token.
+            if is_restart and self._registration.reports.get("health"):
+                how["exit"] = "stopped"
+            if await self._ask_home("goodbye", how) is None and not is_restart:
                 await self.with_token(lambda token: self._write("DELETE", self._path, None, token))
             reason = "requested by the program"
         except AuroraError as error:

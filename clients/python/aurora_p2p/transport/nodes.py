@@ -132,6 +132,13 @@ def _tls_fault(error: ssl.SSLError) -> str:
     return str(error)
 
 
+GATEWAY_STATUSES = (502, 503, 504)
+
+
+class NodeDown(AuroraProtocolError):
+    """A proxy has responded in place of its node."""
+
+
 def parsed(text: bytes | str, url: str) -> dict[str, Any]:
     """Parses a JSON object. Raises AuroraProtocolError for anything else."""
     try:
@@ -161,7 +168,21 @@ def _refusal(status: int, text: bytes, node_url: str, target: str = "") -> Auror
                 if lacks_parameter(status, reason):
                     return too_old(node_url)
                 return AuroraRefused(url, status, reason)
+    if status in GATEWAY_STATUSES:
+        return NodeDown(f"{url}: the node behind the proxy is unavailable (status {status})")
     return AuroraProtocolError(f"{url}: not an Aurora node (status {status}): {text[:60]!r}")
+
+
+def is_outage(error: AuroraError) -> bool:
+    """True if the error may pass by itself, unlike that of a wrong URL, certificate or token."""
+    if isinstance(error, AuroraRefused):
+        return error.status in GATEWAY_STATUSES
+    if not isinstance(error, AuroraUnavailable):
+        return False
+    if error.attempts:
+        return any(is_outage(one) for _, one in error.attempts)
+    is_wrong_server = isinstance(error, (AuroraProtocolError, AuroraTLSError))
+    return isinstance(error, NodeDown) or not is_wrong_server
 
 
 class NoWebSocket(AuroraUnavailable):

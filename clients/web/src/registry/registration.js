@@ -58,6 +58,8 @@ const aborted = () => new AuroraError('aborted', 'the peer was deregistered in t
 
 /** Registers a client's peer, and keeps it registered. @implements {PublishedMembers} */
 export class Registration {
+  /** The program has called drain(). */
+  isDrained = false;
   #nodes;
   #description;
   #listeners;
@@ -416,11 +418,13 @@ export class Registration {
     const wasRegistered = this.state === 'registered';
     /* A registration that is under way lacks the report, which must not overtake it. */
     if (!wasRegistered) await this.#registering;
+    const awaitsNode = this.state === 'starting' && this.isHeartbeating;
     try {
       const headers = bearer(await this.#description.token());
       await this.#write({ method: 'POST', path, body, headers });
       this.#description.reports.written.add(body);
     } catch (error) {
+      if (awaitsNode && ['unreachable', 'timeout', 'unavailable'].includes(error.code)) return;
       if (error.code !== 'unknown-peer' || (wasRegistered && this.isRegistered)) throw error;
     }
   }
@@ -626,6 +630,10 @@ export class Registration {
     const { leaseToken, peerId } = this.#description;
     const isUnsaid = !this.#isSaid && (this.state === 'starting' || (othersKeep && !this.#isMade));
     const isPlaced = this.#isPlaced;
+    /* A drained worker may have a successor, which DELETE would remove. */
+    const isRestart = othersKeep && this.isDrained && this.isHeartbeating;
+    /* `exit` keeps the maintenance. Like a health report, it needs a private token. */
+    const exit = isRestart && this.#description.reports.health.health ? 'stopped' : undefined;
     const wait = this.#wait;
     this.#become('ending', 'requested by the program');
     const socket = this.#unkept();
@@ -637,11 +645,12 @@ export class Registration {
       if (!socket?.isOpen) await within(PATIENCE_MS, this.#asked);
       before.abort();
       /* leave() also works while a page unloads, but gets no confirmation. */
-      if (socket?.isOpen && isPlaced && othersKeep && wait === undefined) await socket.leave();
+      if (socket?.isOpen && isPlaced && othersKeep && wait === undefined && !exit)
+        await socket.leave();
       else if (socket?.isOpen)
-        await this.#confirm(socket.ask('goodbye', { others_keep: othersKeep, wait })).catch(
+        await this.#confirm(socket.ask('goodbye', { others_keep: othersKeep, wait, exit })).catch(
           (error) => (isNodeFault(error) && !othersKeep ? request() : Promise.reject(error)));
-      else if (!isUnsaid) await request();
+      else if (!isUnsaid && !isRestart) await request();
       this.#description.forgetToken();
     } catch (error) {
       if (error.code !== 'unknown-peer') throw error;
