@@ -59,14 +59,14 @@ async def test_only_successes_count_as_durations_and_failures_expire(monkeypatch
     handler = request_handler.RequestHandler()
     handler.replace(handle, 1, 64, MIB)
     call = MockCall(handler)
-    call.request(b"", b"fail", b"fail")
-    await settle(20)
+    call.request(b"", b"", b"fail", b"fail")
+    await settle(30)
     assert (load_of(call)["duration"], load_of(call)["failures"]) == (2000, 2)
     call.request(b"stall")
     await settle()
     clock.now += 18
     assert (load_of(call)["duration"], load_of(call)["failures"]) == (20000, 0)
-    call.send({"type": "cancel", "id": 4})
+    call.send({"type": "cancel", "id": 5})
     await settle()
     assert (load_of(call)["duration"], load_of(call)["failures"]) == (2000, 0)
 

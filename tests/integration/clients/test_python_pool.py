@@ -213,6 +213,35 @@ async def test_lone_requests_go_to_the_fastest_worker():
     assert {(await pool.request(1)).peer_id for _ in range(10)} == {site.listed[1].id}
 
 
+@pytest.mark.parametrize("before, slow_count, rounds", [(0, 1, 2), (6, 1, 2), (6, 4, 40)])
+@simulated
+async def test_worker_gets_its_share_again_after_slow_runs(before, slow_count, rounds):
+    site = MockSite(0.1, 0.1)
+    worker, pool = site.listed[0], site.pool()
+    own = site.pool(ids=[worker.id])
+    await batch(own, before)
+    worker.duration_s = 10
+    await batch(own, slow_count)
+    worker.duration_s = 0.1
+    for _ in range(rounds):
+        await batch(pool, 3)
+    worker.started.clear()
+    for _ in range(4):
+        await batch(pool, 3)
+    assert len(worker.started) >= 4
+
+
+@pytest.mark.parametrize("pause_s, at_once, most", [(20, 1, 5), (0, 4, 6)])
+@simulated
+async def test_slow_worker_gets_a_small_share(pause_s, at_once, most):
+    site = MockSite(5, 0.05)
+    pool = site.pool()
+    for _ in range(60):
+        await batch(pool, at_once)
+        await sleep(pause_s)
+    assert len(site.listed[0].started) <= most
+
+
 @simulated
 async def test_worker_that_always_fails_attracts_no_requests():
     site = MockSite(0.2, 0.2, 0.2)

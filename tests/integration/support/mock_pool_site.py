@@ -8,6 +8,7 @@ import random
 import urllib.parse
 
 from aurora_p2p import AuroraLinkError, AuroraRefused, AuroraUnavailable, Pool, Transfer
+from aurora_p2p.channel.durations import Durations
 from aurora_p2p.channel.load import TOO_OLD, Load
 from aurora_p2p.pool.dispatcher import Dispatcher
 from aurora_p2p.pool.members import Members
@@ -31,7 +32,7 @@ class MockWorker:
                        "archetypes": ["model"], **fields}  # fmt: skip
         self.id = self.record["peer_id"]
         self.started, self.cancelled, self.held = [], [], []
-        self.part_count, self.failures, self.has_history = 1, 0, False
+        self.part_count, self.failures, self.durations = 1, 0, Durations()
         self.error = self.refusal = None  # the code of each run, and that of each new request
         self.hides_refusal = self.is_old = self.is_dead = self.is_blocked = False
         self.has_site = self.acknowledges = True
@@ -98,7 +99,8 @@ class MockChannel:
         await self.step(self.travel())
         load = Load(None if worker.hides_refusal else worker.refusal, 1, len(worker.held),
                     worker.held.count(self), len(worker.held),
-                    worker.duration_s if worker.has_history else None, worker.failures)  # fmt: skip
+                    worker.durations.answer(now(), worker.turn.locked()),
+                    worker.failures)  # fmt: skip
         await self.step(asyncio.sleep(ONE_WAY_S))
         return load
 
@@ -120,6 +122,7 @@ class MockChannel:
     async def handle(self, data, parts):
         worker = self.worker
         worker.started.append(data)
+        worker.durations.note_start(started_at := now())
         worker.failures = worker.failures + 1 if worker.error else 0
         if worker.error:
             return parts.put_nowait(AuroraLinkError(f"{worker.id}: an error", worker.error))
@@ -130,7 +133,7 @@ class MockChannel:
         except asyncio.CancelledError:
             worker.cancelled.append(data)
             raise
-        worker.has_history = True
+        worker.durations.note_success(now(), now() - started_at)
         parts.put_nowait(None)
 
     async def _parts(self, payload, timeout_s, *_):

@@ -34,8 +34,8 @@ testScene('a full queue is busy only for the caller that it would refuse', async
 testScene('only successes count as durations, and failures expire', async (scene) => {
   const { anna, advance, echoAfter, handle } = scene;
   echoAfter(2000);
-  request(anna, 1);
-  await advance(3000);
+  requests(anna, 2);
+  await advance(5000);
   const cancelled = request(anna, 1);
   await advance(200);
   cancelled.cancel();

@@ -135,6 +135,32 @@ for (const atOnce of [1, 2, 3, 40])
     assert.ok(ratio <= 1.2, `${ratio}`);
   });
 
+for (const [title, before, slowCount, pauseMs] of [
+  ['a cold first run', 0, 1, 0], ['one slow run', 6, 1, 0], ['several slow runs', 6, 4, 10000]])
+  testPool(`a worker gets its share again after ${title}`, async (scene) => {
+    const handler = ({ data }, page) => (data === 'slow' ? page.respond(20000) : data);
+    const [worker] = range(2).map(() => scene.addWorker(1000, { handler }));
+    const own = scene.addPool([worker.id]), pool = scene.addPool();
+    for (const data of [...range(before), ...range(slowCount).map(() => 'slow')])
+      assert.ifError((await scene.settle(own.request(data))).error);
+    await scene.advance(pauseMs);
+    for (let i = 0; i < (pauseMs ? 20 : 2); i++) await scene.settle(batch(pool, 3));
+    scene.runs.length = 0;
+    for (let i = 0; i < 4; i++) await scene.settle(batch(pool, 3));
+    assert.ok(countOf(scene, worker) >= 4, `${countOf(scene, worker)}`);
+  });
+
+for (const [pauseMs, atOnce, most] of [[20000, 1, 5], [0, 4, 8]])
+  testPool(`a slow worker's share is small with pauses of ${pauseMs} ms`, async (scene) => {
+    const slow = scene.addWorker(5000), pool = scene.addPool();
+    scene.addWorker(50);
+    for (let i = 0; i < 60; i++) {
+      await scene.settle(batch(pool, atOnce));
+      await scene.advance(pauseMs);
+    }
+    assert.ok(countOf(scene, slow) <= most, `${countOf(scene, slow)}`);
+  });
+
 testPool('a worker that always fails attracts neither a batch nor new pages', async (scene) => {
   const broken = scene.addWorker(0, { handler: fail });
   scene.addWorker(200);

@@ -45,6 +45,7 @@ test('the bias decides between similar workers only', () => {
 
 test('the window starts small, and grows only to cover the round trips', () => {
   assert.equal(windowOf({ concurrency: 4, durationMs: null }, 40, 0), 5);
+  assert.equal(windowOf({ concurrency: 4, durationMs: null }, 40, 100), 5);
   assert.equal(windowOf({ concurrency: 1, durationMs: 500 }, 40, 100), 2);
   assert.equal(windowOf({ concurrency: 1, durationMs: 10 }, 40, 100), 10);
   assert.equal(windowOf({ concurrency: 1, durationMs: 0 }, 40, 100), 33);

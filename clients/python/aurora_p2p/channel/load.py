@@ -26,7 +26,7 @@ class Load:
     held: int  # the requests of all callers that run, wait or upload
     own: int  # those of this call
     ahead: int  # those that would start before a new one of this call
-    duration_s: float | None  # of a usual request, or None before the first
+    duration_s: float | None  # of a usual request, or None if that is unknown
     failures: int  # how many of the latest runs have failed in a row
 
 

@@ -17,6 +17,7 @@ from typing import Any, Awaitable, Callable
 from ..base.errors import AuroraArgumentError, log
 from ..base.loop import spawn
 from .budget import size_limit
+from .durations import Durations
 from .frames import parse_content, parse_json
 from .part_source import PartSource, encode_reply
 from .part_writer import PartWriter
@@ -32,7 +33,7 @@ FULL = "the handler's queue is full"
 UNREAD = "the reply was not read for 30 s while other requests waited"
 CANCELLED = "the handler was cancelled"
 DRAINING = "the peer is draining"
-LATEST_WEIGHT = 0.25  # of the latest run, in the usual duration
+
 FAILURES_KEPT_S = 15.0
 # A slower coroutine may have blocked the event loop. The next one then waits for a share of its
 # time, or a full queue would hold up all calls and cancellations.
@@ -64,8 +65,8 @@ class RequestHandler:
         self.is_draining = False
         self.is_unhealthy: Callable[[], bool] = lambda: False
         self.callers: dict[Caller, None] = {}  # that have sent a request, or asked for the load
-        self._usual_s: float | None = None
-        self._last_started_at = self._last_ended_at = 0.0
+        self._durations = Durations()
+        self._last_ended_at = 0.0
         self._failure_count = 0
         self._concurrency = 0
         self._running_count = self._refused_count = 0
@@ -110,7 +111,7 @@ class RequestHandler:
 
     def load_for(self, caller: Caller) -> dict[str, Any]:
         """Returns the fields of a `load-reply` frame."""
-        refusal, duration_s, now = None, self._usual_s, time.monotonic()
+        refusal, now = None, time.monotonic()
         if self.function is None:
             refusal = "no-handler"
         elif self.is_draining:
@@ -120,8 +121,7 @@ class RequestHandler:
         elif self.queue.displaced_by(Incoming(caller, {}, 0, False)) is None:
             refusal = "busy"
             self._refused_count += 1  # a pool then sends no request
-        if duration_s is not None and self._running_count >= self._concurrency:
-            duration_s = max(duration_s, now - self._last_started_at)
+        duration_s = self._durations.answer(now, self._running_count >= self._concurrency)
         return {
             "refusal": refusal, "concurrency": self._concurrency, "held": self.queue.held_count,
             "own": len(caller.held), "ahead": self.queue.count_ahead(caller),
@@ -172,7 +172,7 @@ class RequestHandler:
     def start_waiting(self) -> None:
         while self._running_count < self._concurrency and (incoming := self.queue.take_next()):
             incoming.has_started = incoming.is_running = True
-            self._last_started_at = time.monotonic()
+            self._durations.note_start(time.monotonic())
             self._running_count += 1
             spawn(self._run(incoming), self._tasks)
 
@@ -202,9 +202,7 @@ class RequestHandler:
         self._last_ended_at = time.monotonic()
         self._failure_count = self._failure_count + 1 if has_failed else 0
         if not has_failed:
-            duration_s = self._last_ended_at - started_at
-            usual_s = duration_s if self._usual_s is None else self._usual_s
-            self._usual_s = usual_s + (duration_s - usual_s) * LATEST_WEIGHT
+            self._durations.note_success(self._last_ended_at, self._last_ended_at - started_at)
 
     def _reply(self, incoming: Incoming, outcome: Payload | _Failure | None) -> None:
         if isinstance(outcome, _Failure) and not incoming.is_cancelled:

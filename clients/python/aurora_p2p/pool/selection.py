@@ -14,7 +14,7 @@ QUEUED_MAX = 32  # of our requests at one worker, whose queue by default has 64 
 class Candidate(NamedTuple):
     concurrency: int
     queued: int  # requests that start before our next one
-    duration_s: float | None  # of a usual request, if the worker has finished one
+    duration_s: float | None  # of a usual request, if the worker knows it
     bias: float  # keeps callers from all choosing the same one of equal workers
     round_trip_s: float
     unfinished: int  # our requests at the worker
@@ -31,6 +31,8 @@ def _room(worker: Candidate, duration_s: float) -> int:
     reply to the next request, and at first little more than it runs at once."""
     needed = worker.concurrency * (1 + math.floor(2 * worker.round_trip_s / duration_s))
     queued = min(needed, 1 + worker.reply_count, max(QUEUED_MAX, worker.concurrency))
+    if worker.duration_s is None:  # it may be slow
+        queued = 1
     room = worker.concurrency + queued - worker.unfinished
     return min(room, 1) if worker.is_refusing else room
 

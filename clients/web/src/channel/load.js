@@ -18,7 +18,7 @@ const TOO_OLD = ': its library is too old; a worker of a pool needs Aurora 2.0.0
  * @property {number} held the requests of all callers that run, wait or upload
  * @property {number} own those of this call
  * @property {number} ahead those that would start before a new one of this call
- * @property {number | null} durationMs of a usual request, or null before the first
+ * @property {number | null} durationMs of a usual request, or null if that is unknown
  * @property {number} failures how many of the latest runs have failed in a row
  */
 

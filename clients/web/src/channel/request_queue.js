@@ -3,6 +3,7 @@
 import { invalid } from '../base/error.js';
 import { checkNames } from '../base/options.js';
 import { sizeLimitOf } from './budget.js';
+import { Durations } from './durations.js';
 import { DRAINING } from './load.js';
 import { maxBytesOf } from './transfer_receiver.js';
 
@@ -17,8 +18,7 @@ const SLOW_MS = 10;
  * fast handler answer a burst of 30,000 requests, however slowly the replies travel. */
 const BACKLOG_MAX_BYTES = 32 << 20;
 const ENTRY_BYTES = 1024;
-/* The weight of the latest run in the usual duration. */
-const LATEST_WEIGHT = 0.25;
+
 const FAILURES_KEPT_MS = 15000;
 const FULL = { code: 'busy', message: 'its queue of requests is full' };
 
@@ -59,9 +59,7 @@ export class RequestQueue {
   /** The calls that have sent a request, or asked for the load.
    * @type {Set<import('./load.js').CallLoad>} */
   calls = new Set();
-  /** @type {number | null} */
-  #usualMs = null;
-  #lastStartedAt = 0;
+  #durations = new Durations();
   #lastEndedAt = 0;
   #failureCount = 0;
   #concurrency = 0;
@@ -170,10 +168,9 @@ export class RequestQueue {
   loadFor(caller) {
     const own = this.#shareOf({ caller }), turns = own.displaceable.size + 1;
     const now = this.#timers.now();
-    let ahead = this.#placeCount, durationMs = this.#usualMs, refusal = null;
+    let ahead = this.#placeCount,  refusal = null;
     for (const { displaceable } of this.#holders) ahead -= Math.max(0, displaceable.size - turns);
-    if (durationMs !== null && this.#runningCount >= this.#concurrency)
-      durationMs = Math.max(durationMs, now - this.#lastStartedAt);
+    const durationMs = this.#durations.answer(now, this.#runningCount >= this.#concurrency);
     const failures = now - this.#lastEndedAt > FAILURES_KEPT_MS ? 0 : this.#failureCount;
     if (!this.handler) refusal = 'no-handler';
     else if (this.isDraining) refusal = 'draining';
@@ -227,10 +224,10 @@ export class RequestQueue {
 
   /** @param {Entry} entry @param {number} endedAt @param {number} ms */
   #noteRun({ hasFailed }, endedAt, ms) {
-    const usualMs = this.#usualMs ?? ms;
+    
     this.#lastEndedAt = endedAt;
     this.#failureCount = hasFailed ? this.#failureCount + 1 : 0;
-    if (!hasFailed) this.#usualMs = usualMs + (ms - usualMs) * LATEST_WEIGHT;
+    if (!hasFailed) this.#durations.noteSuccess(endedAt, ms);
   }
 
   /** @param {Share} share */
@@ -239,7 +236,7 @@ export class RequestQueue {
     if (!this.#take(share, entry)) this.#count(share, entry, 1);
     this.#endTurn(share);
     this.#runningCount++;
-    this.#lastStartedAt = startedAt;
+    this.#durations.noteStart(startedAt);
     entry.hasStarted = true;
     await run(/** @type {Handler} */ (this.handler));
     const ms = Math.max(now() - startedAt, 0);

@@ -23,6 +23,7 @@ const QUEUED_MAX = 32;
  * @param {Pick<Estimate, 'concurrency' | 'durationMs'>} load
  * @param {number} roundTripMs @param {number} replyCount */
 export function windowOf({ concurrency, durationMs }, roundTripMs, replyCount) {
+  if (durationMs === null) return concurrency + 1; /* it may be slow */
   const needed = concurrency * (1 + Math.floor(2 * roundTripMs / (durationMs || 1)));
   return concurrency + Math.min(needed, 1 + replyCount, Math.max(QUEUED_MAX, concurrency));
 }
