@@ -14,6 +14,7 @@ from mock_pool_site import UPLOAD_S, MockSite, MockWorker, now
 from mock_room_members import simulated
 from aurora_p2p import AsyncAuroraP2PClient, AuroraArgumentError, AuroraError, AuroraLinkError
 from aurora_p2p import AuroraP2PClient, AuroraRefused
+from aurora_p2p.channel.durations import Durations
 
 KEY = "ed25519:" + "a" * 64
 LARGE = "x" * 40_000
@@ -211,6 +212,19 @@ async def test_lone_requests_go_to_the_fastest_worker():
     pool = site.pool()
     await batch(pool, 12)
     assert {(await pool.request(1)).peer_id for _ in range(10)} == {site.listed[1].id}
+
+
+def test_duration_needs_two_runs_expires_and_is_then_replaced_by_a_faster_run():
+    durations = Durations()
+    durations.note_success(0, 5)
+    assert (durations.answer(0, False), durations.answer(0, True)) == (None, 5)
+    for _ in range(5):
+        durations.note_success(0, 5)
+    assert {durations.answer(9.9, False) for _ in range(100)} == {5}
+    assert durations.answer(10, False) is None
+    durations.note_start(10)
+    durations.note_success(11, 1)
+    assert [durations.answer(1000, False) for _ in range(21)] == [1] * 20 + [None]
 
 
 @pytest.mark.parametrize("before, slow_count, rounds", [(0, 1, 2), (6, 1, 2), (6, 4, 40)])

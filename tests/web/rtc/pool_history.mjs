@@ -296,7 +296,10 @@ const EVENTS = {
     worker.drain(world.pick([1 + ms, 30000]));
     world.clock.after(ms / 10, () => world.addWorker());
   },
-  kill(world, worker, ms) {
+  kill(world, anyWorker, ms) {
+    /* Prefers a worker whose death a caller must notice. */
+    const worker = world.serving.find((one) =>
+      one.host.isUp && world.observer.dependingOn(one).length > 0) ?? anyWorker;
     worker.isFaulty = true;
     world.observer.onKilled(worker);
     world.site.disconnect(worker.page);

@@ -120,11 +120,15 @@ export class PoolObserver {
     return this.requests.filter(({ outcome, caller }) => !outcome && !caller.hasLeft);
   }
 
+  /** Returns the requests that run at a worker, and cannot be repeated. */
+  dependingOn(worker) {
+    return this.unfinished.filter(({ runs, repeat }) =>
+      !repeat && runs.some((run) => run.worker === worker && !run.isOver));
+  }
+
   /** The worker's process has ended, and its host has closed its WebSocket. */
   onKilled(worker) {
-    const since = this.#now;
-    const affected = this.unfinished.filter(({ runs, repeat }) =>
-      !repeat && runs.some((run) => run.worker === worker && !run.isOver));
+    const since = this.#now, affected = this.dependingOn(worker);
     this.world.clock.after(KILLED_MAX_MS, () => {
       if (!this.world.site.hasWorkedSince(since)) return;
       for (const request of affected) {
