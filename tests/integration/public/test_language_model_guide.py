@@ -20,7 +20,7 @@ import model_server
 from cpu_share import ONE_AT_A_TIME, larger_cpu_share
 from dialogue import Program
 from home_workers import Frame, Home, example, wait_listed
-from public_lab import REQUIREMENTS, UP, Lab, public_lab
+from public_lab import REQUIREMENTS, UP, public_lab
 from rtc_peers import TIMEOUT_S, Runtime
 
 pytestmark = [pytest.mark.extended("needs root, a browser and npm"), ONE_AT_A_TIME, *REQUIREMENTS]

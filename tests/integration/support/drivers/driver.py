@@ -44,6 +44,7 @@ CODES = {
     aurora_p2p.AuroraStopped: "aborted",
     aurora_p2p.AuroraTimeout: "timeout",
     aurora_p2p.base.errors.NodeTooOld: "unsupported",
+    aurora_p2p.transport.nodes.NodeDown: "nonsense",
 }
 
 clients: Dict[str, AuroraP2PClient] = {}
