@@ -135,6 +135,7 @@ testOf('a health report does not overtake the registration', async (keep) => {
   const client = keep(await create({ endpoints: nodes.n0 })), { fetch } = globalThis, paths = [];
   let reporting;
   globalThis.fetch = async (url, init) => {
+    if (init?.method === 'DELETE') return fetch(url, init); /* an earlier test's client closes */
     reporting ??= client.setHealth('healthy');
     if (!url.includes('/health')) await new Promise(setImmediate);
     paths.push(new URL(url).pathname.split('/').at(-1));
