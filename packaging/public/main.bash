@@ -28,6 +28,7 @@ source "$HERE/node.bash"
 source "$HERE/published.bash"
 source "$HERE/servers.bash"
 source "$HERE/failover.bash"
+source "$HERE/hosts.bash"
 source "$HERE/updates.bash"
 source "$HERE/certificate.bash"
 source "$HERE/token.bash"
@@ -94,6 +95,7 @@ set_up() {
     token_renew || exit 3
     settings_save_permissions
     published_convert
+    hosts_renew
     edge_follow_update
     relay_follow_update
     traffic_sample
@@ -101,6 +103,7 @@ set_up() {
     print_summary
     host_firewall_warn
     [[ ! $behind_proxy ]] || print_proxy_instructions
+    hosts_warn
     check_site || exit 8
     printf '\nhttps://%s\n' "$name"
 }
@@ -109,6 +112,7 @@ check() {
     local status=0
     host_firewall_warn
     check_site || status=8
+    (hosts_warn) || true
     (traffic_report) || true
     return "$status"
 }
@@ -131,11 +135,12 @@ renew() {
     local status=0 step
     try_step address_follow
     settings_load "$CONFIG/settings"
-    for step in certificate_apply token_renew firewall_renew failover_renew edge_follow_update \
-        relay_follow_update published_convert; do
+    for step in certificate_apply token_renew hosts_renew firewall_renew failover_renew \
+        edge_follow_update relay_follow_update published_convert; do
         try_step $step
     done
     check_site || status=8
+    (hosts_warn) || true
     return "$status"
 }
 
@@ -185,7 +190,10 @@ settings_take "${options[@]}"
 case $action in
 up) set_up ;;
 upgrade) upgrade ;;
-upgrade-services) published_upgrade ;;
+upgrade-services)
+    published_upgrade
+    hosts_renew
+    ;;
 check) check ;;
 sample) traffic_sample ;;
 renew) renew ;;

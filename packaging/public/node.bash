@@ -5,7 +5,21 @@ NODE_CONF=/etc/aurora/node.conf
 BLOCK_BEGIN='# begin aurora public (generated; put your own settings above)'
 BLOCK_END='# end aurora public'
 
-node_user_lines() { sed "/^$BLOCK_BEGIN\$/,/^$BLOCK_END\$/d" "$NODE_CONF"; }
+node_block_lines() { sed -n "/^$BLOCK_BEGIN\$/,/^$BLOCK_END\$/{//!p}" "$NODE_CONF"; }
+node_seeds() { node_block_lines | sed -n 's/^seed = //p'; }
+
+# Names in the block replace the seeds from this host's invitation, which would outlive their hosts.
+# `aurora accept` writes them in quotes, at the end of its settings.
+node_user_lines() { # [HAS_SEEDS]
+    sed "/^$BLOCK_BEGIN\$/,/^$BLOCK_END\$/d" "$NODE_CONF" | awk -v drop="${1:+$is_invited}" '
+        /^#/ { inside = drop && /^# invitation / }
+        inside && /^seed = "[^"]*:[0-9]+"$/ {
+            if (!dropped++) print "# aurora public maintains the seeds, at the end of this file"
+            next
+        }
+        dropped { inside = dropped = 0 }
+        { print }'
+}
 node_user_sets() { grep -qE "^[[:space:]]*${1//-/[-_]}[[:space:]]*=" <<<"$(node_user_lines)"; }
 
 node_member_addresses() {
@@ -29,10 +43,11 @@ node_block() {
         [[ $line != 'service = site '* || ! $publish ]] || line+=" meta.publish=${publish//,/|}"
         echo "$line"
     done
+    node_block_lines | sed -n '/^seed = /p' # see hosts.bash
 }
 
 node_text() { # BLOCK
-    node_user_lines | awk 1 # ends the last line
+    node_user_lines "$(sed -n '/^seed = /p' <<<"$1")"
     [[ ! $1 ]] || printf '%s\n' "$BLOCK_BEGIN" "$1" "$BLOCK_END"
 }
 
@@ -56,12 +71,25 @@ node_validate() {
     ((status == 0)) || fail "the site's settings conflict with those in $NODE_CONF: $output"
 }
 
+# What the node reads only when it starts.
+node_start_settings() { sed '/^seed = /d' "$NODE_CONF" && cat "$STATE/turn-secret"; }
+
+node_reload() { ! systemctl -q is-active aurora || unit_control reload aurora; }
+
+# Changes nothing else in the block, so that a reload is enough.
+node_set_seeds() { # SEEDS
+    grep -qxF "$BLOCK_BEGIN" "$NODE_CONF" || return 0
+    [[ $1 == "$(node_seeds)" ]] ||
+        node_write "$(node_block_lines | sed '/^seed = /d' && sed -n 's/^./seed = &/p' <<<"$1")"
+    once_for seeds "$1" node_reload
+}
+
 # Leaves a stopped node stopped.
 node_apply() {
     local block
     block=$(node_block)
     node_write "$block"
-    once_for node "$(cat "$NODE_CONF" "$STATE/turn-secret")" unit_control try-restart aurora
+    once_for node "$(node_start_settings)" unit_control try-restart aurora
     ! systemctl -q is-active aurora || aurora status --wait >/dev/null || true
 }
 
@@ -73,7 +101,7 @@ node_start_after() { # COMMAND
     cmp -s "$NODE_CONF" <(node_text "$block") || rm -f "$STATE/applied-node"
     node_write "$block"
     trap 'systemctl start aurora' EXIT
-    once_for node "$(cat "$NODE_CONF" "$STATE/turn-secret")" unit_control stop aurora
+    once_for node "$(node_start_settings)" unit_control stop aurora
     "$1"
     trap - EXIT
     unit_control start aurora
@@ -101,8 +129,7 @@ node_restore() {
     local kept=''
     if grep -qsxF "$BLOCK_BEGIN" "$NODE_CONF"; then
         if node_has_other_members; then
-            kept=$(sed -n "/^$BLOCK_BEGIN\$/,/^$BLOCK_END\$/p" "$NODE_CONF" |
-                grep -E '^(bind|advertise|access) ')
+            kept=$(node_block_lines | grep -E '^(bind|advertise|access|seed) ')
             echo "The node stays in its cluster. Remove this host from the site's A records."
         fi
         node_write "$kept"

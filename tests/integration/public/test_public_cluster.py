@@ -17,6 +17,7 @@ pytestmark = [
     pytest.mark.release_check("boots three machines, and waits until each is declared dead"),
     *REQUIREMENTS,
 ]
+SPLIT = "reaches none of the site's other hosts"
 
 
 def test_one_line_adds_a_host_and_pages_survive_the_death_of_any(tmp_path: Path) -> None:
@@ -91,3 +92,50 @@ def test_site_survives_a_stopped_node_during_and_after_an_upgrade(tmp_path: Path
         first.sh("systemctl stop aurora-public.timer")
         assert first.hourly_run() == 8, "its node is still stopped"
         wait_for_failover(first)
+
+
+def test_upgraded_hosts_meet_at_new_addresses_and_the_last_one_serves(tmp_path: Path) -> None:
+    with public_lab(tmp_path) as lab:
+        hosts = first, second = PublicHost(lab, 1), PublicHost(lab, 2)
+        first.do(release_installer(lab.folder / "release"))
+        first.public(f"{UP} --host {first.dns_name}")
+        second.sh(first.sh(f"aurora public invite {second.dns_name}"))
+        lab.add_record(NAME, second.address)
+        for host in hosts:
+            host.sh("systemctl stop aurora-public.timer")
+            host.do(INSTALLER)
+        for host, other in (hosts, hosts[::-1]):
+            assert f"\nseed = {other.dns_name}:4747\n" in host.sh("cat /etc/aurora/node.conf")
+
+        for host, address in zip(hosts, ("203.0.113.71", "203.0.113.72")):
+            host.sh("systemctl stop aurora-public.timer aurora")
+            host.move_to(address)
+            lab.change_record(host.dns_name, address)
+        lab.change_record(NAME, first.address)
+        lab.add_record(NAME, second.address)
+        for host in hosts:
+            host.sh("systemctl start aurora")
+        first.sh("aurora status --wait --min-nodes 2 --timeout 120")
+        for host in hosts:
+            host.hourly_run()
+        second.sh("aurora status --wait --min-nodes 2 --timeout 120")
+        assert SPLIT not in second.public("check")
+
+        def assert_serves_alone() -> None:
+            url = f"https://{second.dns_name}"
+            assert SPLIT in second.public("check")
+            assert lab.status("/public-health", url=url) == 200
+            assert f"turn:{second.dns_name}:3479" in lab.request("/v1/ice", url=url)[1]
+
+        with first.closed("", "drop"):
+            wait_until(lambda: second.sh("aurora members || true").count("alive") == 1, TIMEOUT_S,
+                       "the first host is missed")  # fmt: skip
+            assert_serves_alone()
+            second.reboot()
+            second.sh("systemctl stop aurora-public.timer; aurora status --wait --timeout 120")
+            assert_serves_alone()
+
+            lab.change_record(NAME, second.address)
+            second.sh(f"aurora forget {first.name}")
+            assert SPLIT not in second.public("renew")
+            assert "\nseed" not in second.sh("cat /etc/aurora/node.conf")
