@@ -7,7 +7,8 @@
  * Two connections find a path if each has the other's current ICE generation and one of its
  * candidates. The path lasts until a host changes its network. Data flows only between the two
  * connections that found the first path, as with DTLS. On a host with `isFirefox`, a connection
- * fails if a restart has no candidate of the other side in time. */
+ * fails if a restart has no candidate of the other side in time. On one with `isIpv6Only`, it is
+ * `failed` while it knows only private addresses, which its relay refuses. */
 import { TICK_MS } from './clock.mjs';
 
 const DISCONNECTED_MS = 5000;
@@ -475,6 +476,13 @@ export class MockConnection extends Target {
     return this.#hasPath && this.#path.some(({ end }) => end === this.#partner);
   }
 
+  /* As in Chromium, the checks start first, and a further candidate starts them again. */
+  get #isRefused() {
+    return this.page.host.isIpv6Only && !this.#path && this.#state !== 'new'
+      && this.#generation?.candidates.some((one) => one.includes(' typ relay'))
+      && [...this.#remote.candidates].every((one) => one.includes(' typ host'));
+  }
+
   #setState(state) {
     if (state === this.#state) return;
     this.#state = state;
@@ -494,7 +502,7 @@ export class MockConnection extends Target {
     if (!this.#hasPath && host.isUp) this.#findPath();
     this.#silentMs = this.#hasPath ? 0 : this.#silentMs + TICK_MS;
     if (this.#silentMs === 0) this.#setState('connected');
-    else if (this.#silentMs >= FAILED_MS) this.#setState('failed');
+    else if (this.#silentMs >= FAILED_MS || this.#isRefused) this.#setState('failed');
     else if (!this.#path) this.#setState('connecting');
     else if (this.#silentMs >= DISCONNECTED_MS) this.#setState('disconnected');
     if (this.#carriesData)

@@ -34,6 +34,9 @@ const PROOF_MS = 7000;
 /* In an ICE restart with Firefox, how long candidates are awaited and repeated. This allows for
  * three repetitions, and bounds the delay of a restart that can work without candidates. */
 const CANDIDATES_MS = 10000;
+/* How long other candidates are awaited if the relay has refused the first ones. Chromium gives up
+ * an unanswered check after 15 s, so that failure still ends a session at once. */
+const REFUSAL_MS = 10000;
 /* When an unanswered change of tracks is reported, and how often the next change is looked for. */
 const ANSWER_MS = 30000;
 const TRACKS_POLL_MS = 1000;
@@ -78,6 +81,8 @@ const OFFLINE_ADVICE = 'this machine has no network that WebRTC may use; connect
  * 7. Firefox ends the call if a restart finds no path, even while the old path works, and allows
  *    only 5 s for the other side's first candidate. So it applies the answer only once it has that
  *    candidate, and both sides repeat their candidates although they have a path.
+ * 8. A relay refuses private addresses. If that leaves no candidate pair, as on an IPv6-only
+ *    network, Chromium reports `failed`, but continues with the next candidate. So does a session.
  */
 export class Negotiation {
   /** @type {'queued' | 'connecting' | 'connected' | 'interrupted' | 'ended'} */
@@ -516,7 +521,7 @@ export class Negotiation {
     });
   }
 
-  /* --- The network path (rule 3) ------------------------------------------------------------- */
+  /* --- The network path (rules 3 and 8) ------------------------------------------------------ */
 
   get #hasPath() {
     return ['connected', 'completed'].includes(this.connection?.iceConnectionState);
@@ -543,9 +548,11 @@ export class Negotiation {
     if (connectionState === 'connected') {
       this.state = 'connected';
       this.#hasConnected = true;
-      this.#timers.clear('path', 'restart');
+      this.#timers.clear('path', 'restart', 'refusal');
     } else if (this.state === 'connecting') {
-      if (connectionState === 'failed') this.#endWithoutPath();
+      if (connectionState === 'connecting')
+        this.#timers.set('refusal', REFUSAL_MS, () => this.#endIfFailed());
+      if (!this.#mayBeRefused) this.#endIfFailed();
     } else if (this.state === 'connected') {
       this.state = 'interrupted';
       this.#isPeerAway = false;
@@ -555,6 +562,17 @@ export class Negotiation {
       else this.restart();
     }
     this.#onChange();
+  }
+
+  /** True if a failure may only mean that our relay has refused the candidates so far. In Firefox,
+   * a failure is final, and one with a path comes from DTLS. */
+  get #mayBeRefused() {
+    return this.#timers.has('refusal') && !this.#hasPath && !this.#isFirefox
+      && summarize(this.connection.localDescription).hasRelay;
+  }
+
+  #endIfFailed() {
+    if (this.connection.connectionState === 'failed') this.#endWithoutPath();
   }
 
   #scheduleRestart() {

@@ -93,6 +93,7 @@ export function summarize(description) {
     role: /^a=setup:(\S+)/m.exec(sdp)?.[1],
     isFirefox: /^o=mozilla/m.test(sdp),
     hasCandidates: /^a=candidate:/m.test(sdp),
+    hasRelay: /^a=candidate:.* typ relay/m.test(sdp),
   };
 }
 
