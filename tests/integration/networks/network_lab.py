@@ -145,8 +145,10 @@ class Site:
 
     def runtime(self, program: str, network: str) -> Runtime:
         """Starts a program at its first use, behind its own router. Its name has the form
-        KIND[ ROLE], such as "python" or "firefox laptop"."""
+        KIND[ ROLE], such as "python" or "firefox laptop". The role "camera" gets a full browser
+        with permission to use a camera, whose candidates contain its private addresses."""
         name, kind = f"{program} {network}", program.split()[0]
+        has_camera = program.endswith(" camera")
         if name not in self.runtimes:
             device = self.device(name, network)
             if kind != "python":
@@ -154,6 +156,7 @@ class Site:
             with device.entered():
                 # Firefox uses only the route to its page, so that must be of the network's family.
                 runtime = Runtime(kind, device.folder, prefix=device.prefix,
+                                  has_camera=has_camera, is_full=has_camera,
                                   is_ipv6=not NETWORKS[network].has_ipv4)  # fmt: skip
             self.internet.cleanup.callback(runtime.close)
             self.runtimes[name], self.devices[runtime] = runtime, device

@@ -156,31 +156,35 @@ def chromium_camera(folder: Path) -> list[str]:
 
 
 def command_line(kind: str, folder: Path, has_camera: bool = False,
-                 settings: dict[str, Any] | None = None) -> list[str]:  # fmt: skip
+                 settings: dict[str, Any] | None = None,
+                 is_full: bool = False) -> list[str]:  # fmt: skip
     if kind == "python":
         return [sys.executable, "-B", str(ROOT / DRIVERS / "rtc_driver.py")]
     if kind == "chromium":
         camera = chromium_camera(folder) if has_camera else []
-        return [headless_chromium(), *CHROMIUM_FLAGS, *camera, f"--user-data-dir={folder}"]
+        program = "chromium" if is_full else headless_chromium()
+        return [program, *CHROMIUM_FLAGS, *camera, f"--user-data-dir={folder}"]
     assert kind == "firefox", kind
-    program = shutil.which("firefox-esr") or shutil.which("firefox")
-    assert program, "firefox is missing: make packages"
+    firefox = shutil.which("firefox-esr") or shutil.which("firefox")
+    assert firefox, "firefox is missing: make packages"
     settings = FIREFOX_SETTINGS | (FIREFOX_CAMERA if has_camera else {}) | (settings or {})
     with open(folder / "user.js", "a", encoding="utf-8") as file:
         for name, value in settings.items():
             print(f'user_pref("{name}", {json.dumps(value)});', file=file)
-    return [program, "--headless", "--no-remote", "--profile", str(folder)]
+    return [firefox, "--headless", "--no-remote", "--profile", str(folder)]
 
 
 class Runtime:
     """`kind` is chromium, firefox or python, and `folder` becomes its home and profile. `prefix`
     goes before its command line, and `flags` after it. `settings` are Firefox's preferences. The
-    first command waits for the start."""
+    first command waits for the start. `is_full` selects Chromium instead of its headless shell,
+    which hides its addresses even from a page with a camera."""
 
     def __init__(self, kind: str, folder: Path, release: Release = TODAY,
                  prefix: Sequence[str] = (), flags: Sequence[str] = (),
                  is_ipv6: bool = False, has_camera: bool = False,
-                 settings: dict[str, Any] | None = None) -> None:  # fmt: skip
+                 settings: dict[str, Any] | None = None,
+                 is_full: bool = False) -> None:  # fmt: skip
         folder.mkdir(parents=True, exist_ok=True)
         self.kind, self.log_path = kind, folder / "output.log"
         self.server = CommandServer(client_root(release, folder), is_ipv6)
@@ -189,7 +193,7 @@ class Runtime:
                      "PYTHONPATH": str(self.server.client_root / "clients/python")}  # fmt: skip
         # The runtime has its own session, so tests/run could not kill it after an interruption.
         command = [*prefix, "setpriv", "--pdeathsig", "KILL"]
-        command += command_line(kind, folder, has_camera, settings)
+        command += command_line(kind, folder, has_camera, settings, is_full)
         with open(self.log_path, "wb") as log:
             self.process = subprocess.Popen([*command, *flags, url], env=variables, stdout=log,
                                             stderr=log, start_new_session=True)  # fmt: skip
