@@ -30,6 +30,14 @@ async fn call(client: &mut DiscoveryClient, words: Value) -> Result<Value, Disco
     Ok(match words[0].as_str().unwrap() {
         "register" => json!(client.register(argument.unwrap_or("").into(), 9000).await?),
         "heartbeat" => json!(client.heartbeat().await?),
+        "set_metadata" => json!(client.set_metadata(words[1].clone()).await?),
+        "deregister" => json!(client.deregister().await?),
+        "clone_after_deregister" => {
+            let clone = client.clone();
+            client.deregister().await?;
+            json!(clone.heartbeat().await?)
+        }
+        "instances" => json!(client.instances(argument.unwrap()).await?),
         "discover" => json!(client.discover(argument).await?),
         "sample" => {
             let size = words[2].as_u64().unwrap_or(5) as usize;
@@ -51,6 +59,10 @@ async fn serve() -> Result<(), Box<dyn Error + Send + Sync>> {
     client.registered |= options["registered"] == true;
     if let Some(token) = options["token"].as_str() {
         client = client.with_token(token);
+    }
+    client = client.with_metadata(options["metadata"].clone());
+    if let Some(token) = options["lease_token"].as_str() {
+        client = client.with_lease_token(token);
     }
     if let Some(ms) = options["timeout_ms"].as_u64() {
         client = client.with_timeout(Duration::from_millis(ms));

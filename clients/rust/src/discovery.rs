@@ -4,11 +4,13 @@
 use crate::access_token::AccessToken;
 use crate::error::error;
 pub use crate::error::DiscoveryError;
+use crate::lease::Lease;
 use crate::node::{not_a_node, Node, Parameter};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{json, value::RawValue, Value};
 use std::collections::{hash_map::RandomState, HashSet};
 use std::hash::{BuildHasher, Hash, Hasher};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::{fmt, time::Duration};
 
 /// Nodes refuse a larger sample.
@@ -69,7 +71,12 @@ pub struct DiscoveryClient {
     /// Whether `register` has succeeded. Set it to renew a peer that another client registered.
     pub registered: bool,
     #[serde(skip)]
-    registration: Option<Value>,
+    metadata: Value,
+    #[serde(skip)]
+    lease: Lease,
+    /// Clones share this, so that one which sends heartbeats never restores an outdated record.
+    #[serde(skip)]
+    registration: Arc<Mutex<Option<Value>>>,
     #[serde(skip)]
     node: Result<Node, DiscoveryError>,
 }
@@ -83,7 +90,9 @@ impl DiscoveryClient {
             peer_id,
             archetypes,
             registered: false,
-            registration: None,
+            metadata: Value::Null,
+            lease: Lease::default(),
+            registration: Arc::default(),
         }
     }
 
@@ -107,6 +116,21 @@ impl DiscoveryClient {
         self
     }
 
+    /// Sets the metadata that [`Self::register`] sends, which must be a JSON object.
+    #[must_use]
+    pub fn with_metadata(mut self, metadata: Value) -> Self {
+        self.metadata = metadata;
+        self
+    }
+
+    /// Protects the peer: only a client with this token can then change or remove it. The token is
+    /// a secret of your choice, and must be the same after a restart.
+    #[must_use]
+    pub fn with_lease_token(mut self, token: impl Into<String>) -> Self {
+        self.lease = Lease::protected_by(token.into());
+        self
+    }
+
     /// Returns the configured time between heartbeats.
     pub fn heartbeat_interval(&self) -> Duration {
         Duration::from_secs(self.config.heartbeat_interval)
@@ -114,16 +138,38 @@ impl DiscoveryClient {
 
     /// Registers the peer, or replaces its record. If `address` is empty, the node chooses it.
     pub async fn register(&mut self, address: String, port: u16) -> Result<(), DiscoveryError> {
-        let registration = json!({
+        let mut registration = json!({
             "peer_id": self.peer_id,
             "address": (!address.is_empty()).then_some(address),
             "port": port,
             "archetypes": self.archetypes,
             "ttl_seconds": self.config.ttl_seconds,
         });
-        self.node()?.write("/register", &registration).await?;
-        self.registration = Some(registration);
+        if !self.metadata.is_null() {
+            registration["metadata"] = self.metadata.clone();
+        }
+        self.send_registration(&registration).await?;
+        *self.registration() = Some(registration);
         self.registered = true;
+        Ok(())
+    }
+
+    /// Replaces the peer's metadata, which must be a JSON object. If this client has registered the
+    /// peer, updates its record at once. After an error, the client keeps the previous metadata.
+    pub async fn set_metadata(&mut self, metadata: Value) -> Result<(), DiscoveryError> {
+        if !metadata.is_object() {
+            return Err(error("metadata: must be a JSON object"));
+        }
+        let registration = self.registration().clone();
+        if let Some(mut registration) = registration {
+            registration["metadata"] = metadata.clone();
+            self.send_registration(&registration).await?;
+            *self.registration() = Some(registration);
+        } else if self.registered {
+            let message = "this client does not have the peer's record; call register first";
+            return Err(error(message));
+        }
+        self.metadata = metadata;
         Ok(())
     }
 
@@ -133,14 +179,25 @@ impl DiscoveryClient {
         if !self.registered {
             return Err(error("the peer is not registered; call register first"));
         }
-        let body = json!({ "peer_id": self.peer_id });
-        match (node.write("/heartbeat", &body).await, &self.registration) {
+        let body = self.with_own_token(json!({ "peer_id": self.peer_id }));
+        let result = node.write("/heartbeat", &body, None).await;
+        let registration = self.registration().clone();
+        match (result, registration) {
             // A node that cannot reach all other nodes reports an unknown peer with 503.
             (Err(refusal), Some(registration)) if matches!(refusal.status, Some(404 | 503)) => {
-                node.write("/register", registration).await
+                self.send_registration(&registration).await
             }
             (result, _) => result,
         }
+    }
+
+    /// Removes the peer, and succeeds if it is already gone. Even after an error, no heartbeat of
+    /// this client or its clones registers the peer again.
+    pub async fn deregister(&mut self) -> Result<(), DiscoveryError> {
+        *self.registration() = None;
+        self.registered = false;
+        let token = self.lease.token(&self.peer_id);
+        self.node()?.delete_peer(&self.peer_id, &token).await
     }
 
     /// Returns all other peers, or those with this archetype. Unhealthy peers are included.
@@ -203,6 +260,29 @@ impl DiscoveryClient {
         }
         peers.retain(|peer| peer.peer_id != self.peer_id);
         Ok(peers)
+    }
+
+    async fn send_registration(&self, registration: &Value) -> Result<(), DiscoveryError> {
+        let node = self.node()?;
+        if self.lease.is_protected {
+            let token = self.lease.token(&self.peer_id);
+            return node.write("/v1/peers", registration, Some(&token)).await;
+        }
+        let body = self.with_own_token(registration.clone());
+        node.write("/register", &body, None).await
+    }
+
+    /// Adds the token with which an unprotected visitor keeps its peer at another address.
+    fn with_own_token(&self, mut body: Value) -> Value {
+        if !self.lease.is_protected {
+            body["lease_token"] = self.lease.token(&self.peer_id).into();
+        }
+        body
+    }
+
+    fn registration(&self) -> MutexGuard<'_, Option<Value>> {
+        let registration = self.registration.lock();
+        registration.unwrap_or_else(PoisonError::into_inner)
     }
 
     fn node(&self) -> Result<&Node, DiscoveryError> {

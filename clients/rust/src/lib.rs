@@ -6,6 +6,7 @@
 mod access_token;
 pub mod discovery;
 mod error;
+mod lease;
 mod node;
 
 pub use discovery::{DiscoveredPeer, DiscoveryClient, DiscoveryConfig, DiscoveryError};

@@ -12,6 +12,8 @@ const BAD_ENDPOINT: &str =
     "endpoint: must be HOST:PORT, or one HTTP or HTTPS URL without a user name, query or fragment";
 /// No valid token is shorter, and redacting a short string would garble the node's message.
 const TOKEN_MIN_BYTES: usize = 16;
+/// Nodes refuse a longer one.
+const LEASE_TOKEN_MAX_BYTES: usize = 128;
 
 /// A query parameter, which is omitted if it has no value.
 pub(crate) type Parameter<'a> = (&'a str, Option<&'a str>);
@@ -54,9 +56,49 @@ impl Node {
         self.send(|| self.http.get(&url).query(query)).await
     }
 
-    pub async fn write(&self, path: &str, body: &Value) -> Result<(), DiscoveryError> {
+    pub async fn write(
+        &self,
+        path: &str,
+        body: &Value,
+        lease_token: Option<&str>,
+    ) -> Result<(), DiscoveryError> {
         let url = format!("{}{path}", self.base_url);
-        let (response, _): (Value, _) = self.send(|| self.http.post(&url).json(body)).await?;
+        let request = || self.http.post(&url).json(body);
+        self.change(request, lease_token).await
+    }
+
+    pub async fn delete_peer(&self, id: &str, lease_token: &str) -> Result<(), DiscoveryError> {
+        if matches!(id, "" | "." | "..") {
+            return Err(error(format!("peer_id: no URL can contain {id:?}")));
+        }
+        let segment: String = id.bytes().map(|byte| format!("%{byte:02X}")).collect();
+        let url = format!("{}/v1/peers/{segment}", self.base_url);
+        let request = || self.http.delete(&url);
+        match self.change(request, Some(lease_token)).await {
+            // Any other 404 means that the endpoint is wrong.
+            Err(gone) if gone.status == Some(404) && gone.starts_with("unknown peer") => Ok(()),
+            result => result,
+        }
+    }
+
+    async fn change(
+        &self,
+        request: impl Fn() -> RequestBuilder,
+        lease_token: Option<&str>,
+    ) -> Result<(), DiscoveryError> {
+        let is_valid = |token: &str| {
+            (1..=LEASE_TOKEN_MAX_BYTES).contains(&token.len())
+                && token.bytes().all(|byte| byte.is_ascii_graphic())
+        };
+        if !lease_token.map_or(true, is_valid) {
+            let rule = format!("1 to {LEASE_TOKEN_MAX_BYTES} ASCII characters without spaces");
+            return Err(error(format!("lease token: must be {rule}")));
+        }
+        let authorized = || match lease_token {
+            Some(token) => request().bearer_auth(token),
+            None => request(),
+        };
+        let (response, _): (Value, _) = self.send(authorized).await?;
         response.get("peer_id").map(drop).ok_or_else(not_a_node)
     }
 
