@@ -22,6 +22,8 @@ source "$HERE/settings.bash"
 source "$HERE/files.bash"
 source "$HERE/packages.bash"
 source "$HERE/address.bash"
+source "$HERE/names.bash"
+source "$HERE/confirmation.bash"
 source "$HERE/preflight.bash"
 source "$HERE/host-firewall.bash"
 source "$HERE/node.bash"
@@ -66,6 +68,13 @@ print_summary() {
     echo
 }
 
+check_site_and_names() {
+    local status=0
+    check_site || status=8
+    check_names 'FAILED ' || status=8
+    return "$status"
+}
+
 # Every step compares what is wanted with what is there, so a run can be repeated from any point.
 set_up() {
     settings_require_complete
@@ -86,7 +95,10 @@ set_up() {
     if [[ ! $behind_proxy ]]; then
         echo "Checking the certificate, and requesting one if needed"
         edge_start_for_challenges
-        { (require_name_leads_here) && certificate_renew; } || { host_firewall_warn && exit 3; }
+        { (require_usable_names && require_name_leads_here) && certificate_renew; } ||
+            { host_firewall_warn && exit 3; }
+    else
+        require_usable_names
     fi
     echo "Starting the relay, HAProxy and the node"
     settings_save
@@ -102,16 +114,19 @@ set_up() {
     systemctl -q enable --now aurora-public.timer
     print_summary
     host_firewall_warn
-    [[ ! $behind_proxy ]] || print_proxy_instructions
+    if [[ $behind_proxy ]]; then
+        warn "to serve ports 80 and 443 without a web server, add --no-behind-proxy"
+        print_proxy_instructions
+    fi
     hosts_warn
-    check_site || exit 8
+    check_site_and_names || exit 8
     printf '\nhttps://%s\n' "$name"
 }
 
 check() {
     local status=0
     host_firewall_warn
-    check_site || status=8
+    check_site_and_names || status=8
     (hosts_warn) || true
     (traffic_report) || true
     return "$status"
@@ -140,6 +155,7 @@ renew() {
         try_step $step
     done
     check_site || status=8
+    check_names warning || true
     (hosts_warn) || true
     return "$status"
 }
@@ -186,7 +202,10 @@ fi
 [[ $action == down ]] || settings_load "$CONFIG/settings"
 [[ $action =~ ^(up|upgrade|upgrade-services|join|down)$ || -e $STATE/edge.map && $name ]] ||
     fail "this host is not public yet; run: sudo aurora public up NAME --agree-tos"
+confirmation_keep_old_settings
 settings_take "${options[@]}"
+[[ $action != up ]] || settings_require_complete
+[[ ! $action =~ ^(up|invite)$ ]] || require_confirmation
 case $action in
 up) set_up ;;
 upgrade) upgrade ;;

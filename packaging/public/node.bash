@@ -22,6 +22,11 @@ node_user_lines() { # [HAS_SEEDS]
 }
 node_user_sets() { grep -qE "^[[:space:]]*${1//-/[-_]}[[:space:]]*=" <<<"$(node_user_lines)"; }
 
+node_user_values() { # OPTION
+    node_user_lines | sed -nE "s/[[:space:]]+#.*//; s/^[[:space:]]*${1//-/[-_]}[[:space:]]*=//p" |
+        tr -d '"\r'
+}
+
 node_member_addresses() {
     aurora members --json | jq -er --arg own "$public_ip" '[$own, (.members[] | select(.self | not)
         | .gossip_all[]? | capture("^(?<ip>[0-9.]+):").ip)] | unique | join(", ")'

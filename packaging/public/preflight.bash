@@ -75,9 +75,7 @@ require_name_leads_here() {
         [[ $reply != "$host 0" ]] || return 0
         sleep 1
     done
-    [[ $reply != "$host "* ]] ||
-        fail "$host ($public_ip) is a CDN or proxy, which cannot carry TURN. Point the A record" \
-            "directly at this host"
+    
     fail "http://$host ($public_ip) does not lead to this host. Correct the A record, open TCP" \
         "port 80 in your firewall, and try again. Behind NAT, $NO_HAIRPINNING"
 }

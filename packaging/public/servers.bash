@@ -114,9 +114,13 @@ edge_apply() {
 }
 
 edge_write() { # FRONTEND_TEMPLATE...
-    local templates=(haproxy.cfg)
+    local templates=(haproxy.cfg) text networks exempt='unless { src '
     ! failover_is_on || templates+=(haproxy-failover.cfg)
-    file_generate "$CONFIG/haproxy.cfg" aurora-edge "${templates[@]}" haproxy-checks.cfg "$@"
+    text=$(render "${templates[@]}" haproxy-checks.cfg "$@") || return
+    # A CDN's server carries many visitors, so the limit on one address's connections spares it.
+    networks=$(cdn_networks)
+    text=${text/"$exempt"/$exempt${networks:+$networks }}
+    file_write "$CONFIG/haproxy.cfg" aurora-edge "$GENERATED$text"
 }
 
 edge_frontends() {

@@ -12,6 +12,7 @@ agree_tos='' behind_proxy='' require_token='' publish='' is_invited='' public_ip
 publish_peers='' # saved by release 1.11.0, until published_convert has run
 can='read register send rooms signalling' saved_can='' # an existing site loads its own
 is_opening='' # this run switches --require-token off
+is_confirmed=''
 
 require_match() { # WHAT VALUE PATTERN EXPECTED
     [[ $2 =~ ^($3)$ ]] || fail_usage "$1: ${2@Q} is not valid; expected $4"
@@ -23,17 +24,24 @@ require_name() { # WHAT VALUE
     ((${#2} <= 64)) || fail_usage "$1: $2 is too long; a certificate's name has up to 64 characters"
 }
 
+settings_require_no_contradiction() { # OPTION...
+    local each
+    for each; do
+        [[ " $* " != *" no-$each "* ]] || fail_usage "--$each and --no-$each contradict each other"
+    done
+}
+
 # A saved publish_peers does not cover the peers that were added while tokens were required.
 settings_take_opening() { # OPTION...
     [[ " $* " == *' no-require-token '* ]] || return 0
-    [[ " $* " != *' require-token '* ]] ||
-        fail_usage "--require-token and --no-require-token contradict each other"
+    
     [[ ! $require_token ]] || require_token='' publish_peers='' is_opening=yes
 }
 
 settings_take() { # OPTION=VALUE...
     local each option value new_can='' new_origin='' new_publish=''
     local site='[a-z-]+://[][a-zA-Z0-9.:-]+'
+    settings_require_no_contradiction "${@%%=*}"
     settings_take_opening "${@%%=*}"
     for each; do
         option=${each%%=*} value=${each#*=}
@@ -71,6 +79,8 @@ settings_take() { # OPTION=VALUE...
             relay_limit=$value
             ;;
         no-require-token) ;;
+        no-behind-proxy) behind_proxy='' ;;
+        yes) is_confirmed=yes ;;
         *) printf -v "${option//-/_}" yes ;;
         esac
     done

@@ -10,14 +10,15 @@
 #include "tools/setup/program.h"
 
 #define UP_OPTIONS "can publish origin relay-limit host acme "
-#define UP_FLAGS   "agree-tos require-token no-require-token publish-peers behind-proxy "
+#define UP_FLAGS \
+    "agree-tos require-token no-require-token publish-peers behind-proxy no-behind-proxy yes "
 
 static const struct action {
     const char *name, *options;
     size_t arguments_min, arguments_max;
 } actions[] = {
     {"up", UP_OPTIONS UP_FLAGS, 0, 1}, {"check", "", 0, 0}, {"renew", "", 0, 0},
-    {"invite", "host ", 1, 1},         {"join", "", 2, 2},  {"down", "", 0, 0},
+    {"invite", "host yes ", 1, 1},     {"join", "", 2, 2},  {"down", "", 0, 0},
 };
 
 static enum exit_status run_script(const struct request *request)
@@ -111,11 +112,17 @@ const struct command command_public = {
         "  --relay-limit N  the most that this host relays, in Mbit/s (default: 20)\n"
         "  --behind-proxy   leave ports 80 and 443 and the certificate to your web server, which\n"
         "                   forwards to 127.0.0.1:4779. There is then no TURN on port 443\n"
+        "  --no-behind-proxy\n"
+        "                   serve ports 80 and 443 again\n"
         "  --host HOST      this host's own DNS name, if several share NAME; also for `invite`\n"
         "  --acme URL       the certificate authority's directory (default: Let's Encrypt)\n"
         "\n"
+        "If a new name or fewer permissions would stop pages, `up` lists them, and asks first:\n"
+        "\n"
+        "  --yes            skip the confirmation; required without a terminal\n"
+        "\n"
         "example: sudo aurora public up p2p.example.net --agree-tos\n"
-        "example: sudo aurora public up --can read --can register:browser --can send:browser\n"
+        "example: sudo aurora public up --relay-limit 5\n"
         "example: sudo aurora public invite two.example.net --host one.example.net",
     .options = UP_OPTIONS,
     .flags = UP_FLAGS,

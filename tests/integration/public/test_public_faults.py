@@ -131,7 +131,7 @@ def test_it_works_behind_a_web_server_and_can_require_tokens(lab: Lab) -> None:
     headers = lab.request("/v1/peers", "-i", "-H", "Origin: https://example.net")[1]
     assert "allow-origin: https://example.net" in headers.lower()
 
-    host.public("up --require-token")
+    host.public("up --require-token --yes")
     token = host.sh("aurora token new --can public --can read").strip()
     assert (lab.status("/v1/peers"), lab.status(f"/v1/peers?access_token={token}")) == (401, 200)
     host.public("down")

@@ -82,7 +82,7 @@ def old_result_is_a_failure(lab: Lab, host: PublicHost, checked_after: float) ->
 
 def narrow_permissions_protect_own_peers(lab: Lab, host: PublicHost) -> None:
     old_token = host.sh(f"cat {STATE}/token").strip()
-    output = host.public("up --can read --can register:browser --can send:browser")
+    output = host.public("up --yes --can read --can register:browser --can send:browser")
     assert "any archetype" not in output
     assert lab.register("tab", "browser") == 200
     assert lab.register("replica", "db") == lab.register("payroll", "browser") == 403

@@ -48,7 +48,7 @@ def test_upgrade_names_what_it_hides(tmp_path: Path) -> None:
         wait_seen(lab)
         assert "do not see these services: payroll\n" in host.public("up --publish game,chat")
         wait_seen(lab, "game")
-        host.public("up --publish ''")
+        host.public("up --publish '' --yes")
         wait_seen(lab)
 
 
