@@ -149,6 +149,12 @@ class Crowd:
         causes += ["fallback to HTTP"] * len(self.since(began_s, "fallback"))
         return dict(collections.Counter(causes))
 
+    def steps(self, began_s: float, page: int) -> str:
+        """Describes what the page has waited for. Times count from `began_s`."""
+        names = {index: f" at {host.name}" for index, host in enumerate(self.site.hosts)}
+        return "; ".join(f"{one['t'] - began_s:.1f} s{names.get(one['endpoint'], '')}: {one['what']}"
+                         for one in self.since(began_s, "step") if one["page"] == page)  # fmt: skip
+
     def wait(self, title: str, most_s: float, is_done: Callable[[], bool] = lambda: False) -> bool:
         """Shows progress until the condition holds or the time is over. Returns the condition."""
         began_s = shown_s = time.monotonic()

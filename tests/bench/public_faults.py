@@ -24,12 +24,14 @@ from table import row
 RECOVERY_MAX_S = 120
 CALM_S = 1  # longer than the generator's reports take
 BUSY_MAX_S = 600
+SLOWEST_SHOWN = 3
 BACK = "time until all pages are back (s)"
 UNREACHED = "pages that the audit did not reach"
 # The targets, by the end of a row's title.
 DEMANDS = {
     "drained restart: failed calls": "value <= 0",
-    f"dead host: {BACK}": "value <= 15",
+    f", dead host: {BACK}": "value <= 15",
+    f"restart, then a dead host: {BACK}": "value <= 15",
     UNREACHED: "value <= 0",
     "still down at the end": "value <= 0",
 }
@@ -73,6 +75,8 @@ def fault_rows(crowd: Crowd, clients: Clients, name: str, fault: Callable[[], No
     reached_s = max((one["t"] for one in crowd.since(began_s, "reached")), default=began_s)
     progress(f"{title}: audit from {audit_s:.1f} to {reached_s - began_s:.1f} s; "
              f"{crowd.troubles(began_s)}")  # fmt: skip
+    for one in sorted(backs, key=lambda one: one["t"])[-SLOWEST_SHOWN:]:
+        progress(f"{title}: page {one['page']}: {crowd.steps(began_s, one['page'])}")
     newcomers = crowd.since(began_s, "new")
     failed, calls = crowd.calls(began_s)
     figures = {

@@ -3,6 +3,7 @@
  */
 #include "tests/bench/pages/page.h"
 
+#include <arpa/inet.h>
 #include <math.h>
 
 void endpoints_shuffle(struct endpoint_order *order)
@@ -43,6 +44,15 @@ int endpoints_next(struct endpoint_order *order, unsigned tried)
             best = endpoint;
     }
     return best;
+}
+
+/* A page that lists several hosts uses their own names, for which the addresses stand here. HAProxy
+ * passes only requests for the site's name to other hosts, and PeerJS knows no other name. */
+const char *endpoints_host(int endpoint)
+{
+    if (settings.is_peerjs || settings.endpoint_count == 1)
+        return settings.host;
+    return inet_ntoa(settings.endpoints[endpoint].sin_addr);
 }
 
 void endpoints_note_answer(struct endpoint_order *order, int endpoint)

@@ -52,6 +52,10 @@ static void pass_endpoint(void *owner)
 {
     struct page *page = owner;
     struct opening *o = &page->opening;
+    const struct connection *c = &o->awaited->connection;
+    if (c->fd)
+        report_step(page, c->endpoint, "timeout of %s",
+                    c->is_ready ? "the upgrade" : c->is_connected ? "TLS" : "the SYN");
     o->passed |= 1U << (o->awaited - o->attempts);
     o->has_timed_out |= now_ms - o->tried_at_ms > timeout_ms(o) / 2;
     try_next_endpoint(page);
@@ -63,6 +67,7 @@ static void fail_attempt(struct attempt *attempt, int status)
     timer_clear(&attempt->timer);
     connection_close(&attempt->connection);
     report_problem("connect", status);
+    report_step(page, attempt->connection.endpoint, "failed with status %d", status);
     if (page->opening.opened == attempt)
         page->opening.opened = NULL;
     if (page->opening.awaited == attempt)
@@ -166,6 +171,7 @@ void opening_back_off(struct page *page, unsigned failures)
     double left_ms = page->expires_at_ms - now_ms;
     if (left_ms > 0)
         delay_ms = fmin(delay_ms, fmax(URGENT_MS, left_ms - URGENT_PERIOD_MS));
+    report_step(page, -1, "backs off for %.0f ms", delay_ms);
     continue_after(page, delay_ms, start_again);
 }
 
@@ -189,6 +195,7 @@ static void take_socket(struct page *page)
     o->refusals = 0;
     o->refused_until_ms = 0;
     o->has_retried = false;
+    report_step(page, attempt->connection.endpoint, "open");
     endpoints_note_answer(&page->order, attempt->connection.endpoint);
     websocket_start(page, &attempt->connection, attempt->duration_ms);
 }
@@ -229,6 +236,7 @@ static void try_next_endpoint(struct page *page)
     }
     o->awaited = &o->attempts[endpoint];
     o->tried_at_ms = now_ms;
+    report_step(page, endpoint, "tries for %.0f ms", timeout_ms(o));
     if (!is_pending(o, endpoint))
         start_attempt(o->awaited, endpoint);
     continue_after(page, timeout_ms(o), pass_endpoint);

@@ -50,6 +50,18 @@ void report_problem(const char *what, int status)
     report("problem", "\"what\":\"%s\",\"status\":%d", what, status);
 }
 
+void report_step(const struct page *page, int endpoint, const char *format, ...)
+{
+    if (!page->was_registered || page->websocket.is_registered)
+        return;
+    char text[100];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    report("step", "\"page\":%u,\"endpoint\":%d,\"what\":\"%s\"", page->number, endpoint, text);
+}
+
 bool page_has_left(unsigned number)
 {
     return number < PAGES_MAX && directory->has_left[number];

@@ -123,11 +123,15 @@ void page_call_random(struct page *page);
 unsigned page_number_in(const char *text);
 void report(const char *event, const char *format, ...) PRINTF(2);
 void report_problem(const char *what, int status);
+/* Records a step on the way back of a page that has lost its WebSocket. */
+void report_step(const struct page *page, int endpoint, const char *format, ...) PRINTF(3);
 
 /* endpoints.c */
 void endpoints_shuffle(struct endpoint_order *order);
 /* Returns the best endpoint whose bit is not set, or -1. */
 int endpoints_next(struct endpoint_order *order, unsigned tried);
+/* Returns the header Host for the client's requests. It is valid until the next call. */
+const char *endpoints_host(int endpoint);
 void endpoints_note_answer(struct endpoint_order *order, int endpoint);
 void endpoints_note_failure(struct endpoint_order *order, int endpoint, double waited_ms);
 bool is_node_fault(int status);

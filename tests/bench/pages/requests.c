@@ -41,8 +41,10 @@ static void write_request(struct page *page)
     const char *of_kind = kind == REQUEST_BUNDLE
                               ? "Sec-Fetch-Dest: script\r\nReferer: https://example.net/\r\n"
                               : "Sec-Fetch-Dest: empty\r\n" NO_CACHE_HEADERS;
+    const char *host =
+        kind == REQUEST_BUNDLE ? settings.host : endpoints_host(page->requests.connection.endpoint);
     snprintf(text, sizeof text, "%s %s HTTP/1.1\r\n" COMMON_HEADERS FETCH_HEADERS "%s%s\r\n%s",
-             *body ? "POST" : "GET", path, settings.host, of_kind, more, body);
+             *body ? "POST" : "GET", path, host, of_kind, more, body);
     connection_write(&page->requests.connection, text, strlen(text));
     totals.requests++;
 }
@@ -90,6 +92,7 @@ static void finish_attempt(struct page *page, int status, const char *body)
 {
     static const char *const names[] = {"register", "heartbeat", "bundle", "sample", "ice"};
     struct requests *r = &page->requests;
+    report_step(page, r->connection.endpoint, "%s request: status %d", names[r->kind], status);
     if (status / 100 != 2)
         report_problem(names[r->kind], status);
     if (r->kind != REQUEST_BUNDLE && is_node_fault(status))

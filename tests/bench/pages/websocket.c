@@ -41,7 +41,7 @@ void websocket_request_upgrade(struct connection *c)
              "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
              "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n"
              "Sec-WebSocket-Extensions: permessage-deflate; client_max_window_bits\r\n\r\n",
-             path, settings.host);
+             path, endpoints_host(c->endpoint));
     connection_write(c, text, strlen(text));
 }
 
@@ -118,6 +118,10 @@ static void lose(struct page *page, int cause)
     int endpoint = w->connection->endpoint;
     bool was_registered = w->is_registered, is_silent = cause == LOST_BY_SILENCE;
     websocket_close(page, cause < CLOSE_NORMAL ? CLOSE_NORMAL : cause);
+    char code[16];
+    snprintf(code, sizeof code, "%d", cause);
+    const char *name = is_silent ? "silence" : cause == LOST_LEASE ? "lease" : code;
+    report_step(page, endpoint, "lost (%s) in a crowd of %u", name, w->page_count);
     if (cause != LOST_LEASE) {
         double spread_ms = is_silent ? keepalive_ms(w) : 0;
         opening_note_crowd(page, w->page_count, cause == CLOSE_RESTART ? SPREAD_MAX_MS : spread_ms);
@@ -128,9 +132,7 @@ static void lose(struct page *page, int cause)
         opening_back_off(page, 1);
         return;
     }
-    char code[16];
-    snprintf(code, sizeof code, "%d", cause);
-    page_on_dropped(page, endpoint, is_silent ? "silence" : cause == LOST_LEASE ? "lease" : code);
+    page_on_dropped(page, endpoint, name);
 }
 
 static void on_lost(struct connection *c)

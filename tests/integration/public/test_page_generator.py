@@ -374,6 +374,40 @@ def test_the_generator_repeats_candidates_and_prepares_only_once() -> None:
     asyncio.run(run())
 
 
+@pytest.mark.parametrize("server, last", [("aurora", "/v1/peers"), ("peerjs", "/peerjs")])
+def test_a_page_with_a_list_of_hosts_names_each_one(server: str, last: str) -> None:
+    """While a node restarts, HAProxy passes requests for the site's name to another host. If that
+    one died, a simulated page would blame the wrong host, and then wait for the dead one."""
+    addresses = ["127.0.0.1", "127.0.0.2"]
+    seen: set[tuple[str, str, str]] = set()
+
+    async def run() -> None:
+        is_done = asyncio.Event()
+
+        async def respond(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+            with contextlib.closing(writer), contextlib.suppress(EOFError, ConnectionError):
+                head = (await reader.readuntil(b"\r\n\r\n")).decode()
+                path, (host,) = re.split("[ ?]", head)[1], re.findall(r"\nHost: (.*)\r", head)
+                seen.add((path, writer.get_extra_info("sockname")[0], host))
+                status = 200 if path.endswith(".js") else 503
+                writer.write(b"HTTP/1.1 %d -\r\nConnection: close\r\n\r\n" % status)
+                if sum(each[0] == last for each in seen) == len(addresses):
+                    is_done.set()
+
+        async with await asyncio.start_server(respond, addresses, 0) as hosts:
+            endpoints = ",".join("%s:%d" % each.getsockname() for each in hosts.sockets)
+            with Program(GENERATOR, "--endpoints", endpoints, "--slots", "1", "--server", server,
+                         "--host", "site.example") as generator:
+                generator.tell("rates 1 0 0")
+                await asyncio.wait_for(is_done.wait(), TIMEOUT_S)
+
+    asyncio.run(run())
+    paths = {"/clients/web/aurora.js", "/v1/connect", last} if server == "aurora" else {last}
+    assert {path for path, _, _ in seen} == paths
+    for path, address, host in seen:
+        assert host == (address if path.startswith("/v1/") else "site.example"), path
+
+
 def test_the_generator_has_the_clients_timing_rules() -> None:
     """The scenario has no large crowd and no failure, so this compares their rules directly."""
     rules = json.loads(harness.run(GENERATOR, "--constants"))
