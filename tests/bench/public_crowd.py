@@ -152,8 +152,9 @@ class Crowd:
     def steps(self, began_s: float, page: int) -> str:
         """Describes what the page has waited for. Times count from `began_s`."""
         names = {index: f" at {host.name}" for index, host in enumerate(self.site.hosts)}
-        return "; ".join(f"{one['t'] - began_s:.1f} s{names.get(one['endpoint'], '')}: {one['what']}"
-                         for one in self.since(began_s, "step") if one["page"] == page)  # fmt: skip
+        return "; ".join(
+            f"{one['t'] - began_s:.1f} s{names.get(one['endpoint'], '')}: {one['what']}"
+            for one in self.since(began_s, "step") if one["page"] == page)  # fmt: skip
 
     def wait(self, title: str, most_s: float, is_done: Callable[[], bool] = lambda: False) -> bool:
         """Shows progress until the condition holds or the time is over. Returns the condition."""

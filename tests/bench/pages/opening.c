@@ -55,7 +55,9 @@ static void pass_endpoint(void *owner)
     const struct connection *c = &o->awaited->connection;
     if (c->fd)
         report_step(page, c->endpoint, "timeout of %s",
-                    c->is_ready ? "the upgrade" : c->is_connected ? "TLS" : "the SYN");
+                    c->is_ready       ? "the upgrade"
+                    : c->is_connected ? "TLS"
+                                      : "the SYN");
     o->passed |= 1U << (o->awaited - o->attempts);
     o->has_timed_out |= now_ms - o->tried_at_ms > timeout_ms(o) / 2;
     try_next_endpoint(page);

@@ -13,7 +13,7 @@
     "  --slots N               how many pages this process keeps open\n"                      \
     "  --server aurora|peerjs  the protocol: Aurora's own, or that of PeerJS\n"               \
     "  --tls                   use TLS, without verifying the certificate\n"                  \
-    "  --host NAME             the site's name\n"                         \
+    "  --host NAME             the site's name\n"                                             \
     "  --max-keepalive-ms N    the client's option maxKeepaliveMs (default: 10000)\n"         \
     "  --source IP             the first of the pages' own addresses\n"                       \
     "  --sources N             how many such addresses there are (default: 131000)\n"         \
