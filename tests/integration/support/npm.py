@@ -43,8 +43,11 @@ def install(project, folder):
         if not done.exists() or done.read_bytes() != lock.read_bytes():
             shutil.copy(project / "package.json", folder)
             shutil.copy(lock, folder)
-            command = "npm ci --ignore-scripts --prefer-offline --no-audit --no-fund".split()
-            subprocess.run(command, cwd=folder, check=True, timeout=INSTALL_TIMEOUT_S)
+            command = "npm ci --ignore-scripts --no-audit --no-fund".split()
+            options = {"cwd": folder, "timeout": INSTALL_TIMEOUT_S}
+            # npm's cache may list a package's versions from before the pinned one existed.
+            if subprocess.run([*command, "--prefer-offline"], check=False, **options).returncode:
+                subprocess.run([*command, "--prefer-online"], check=True, **options)
             shutil.copy(lock, done)
 
 
