@@ -17,18 +17,29 @@ from rtc_peers import TIMEOUT_S, Runtime
 from site_templates import TEMPLATES
 
 SOURCES = Path(__file__).resolve().parent / "recipes"
+BUNDLERS = SOURCES.with_name("recipe_builds")
 NUMBERS = itertools.count()
 ICE_RESPONSES = """performance.getEntriesByType('resource')
     .filter((entry) => entry.name.endsWith('/v1/ice') && entry.responseStatus === 200).length"""
 
 
-def bundled(script: str, aliases: dict[str, str] | None = None) -> str:
-    aliases = {"@trystero-p2p/ws-relay": "./ws_relay.js", **(aliases or {})}
-    folder = npm.installed(SOURCES)
+def with_packages() -> Path:
+    """Returns a copy of recipes/, in which scripts find Aurora's package and the libraries."""
+    folder: Path = npm.installed(SOURCES)
     (folder / "node_modules").mkdir(exist_ok=True)
     with contextlib.suppress(FileExistsError):
         (folder / "node_modules/aurora-p2p").symlink_to("../../../web")
-    return str(run("node", "bundle.mjs", json.dumps(aliases), input=script, cwd=folder))
+    return folder
+
+
+def bundled(script: str, aliases: dict[str, str] | None = None) -> str:
+    aliases = {"@trystero-p2p/ws-relay": "./ws_relay.js", **(aliases or {})}
+    return str(run("node", "bundle.mjs", json.dumps(aliases), input=script, cwd=with_packages()))
+
+
+def browserified(script: str) -> str:
+    program = npm.installed(BUNDLERS) / "node_modules/browserify/bin/cmd.js"
+    return str(run("node", program, "-", input=script, cwd=with_packages()))
 
 
 def default_token(site: Site) -> str:
@@ -61,12 +72,13 @@ def node_stopped(site: Site) -> Iterator[None]:
 class Page:
     """A frame that runs a bundled script. recipes/observer.js records what it does."""
 
-    def __init__(self, browser: Runtime, script: str, fragment: str = "") -> None:
+    def __init__(self, browser: Runtime, script: str, fragment: str = "",
+                 script_type: str = "module") -> None:  # fmt: skip
         self.browser, self.name = browser, f"page{next(NUMBERS)}"
         observer = (SOURCES / "observer.js").read_text()
         browser.server.pages[f"/{self.name}"] = (
-            f'<!doctype html><meta charset="utf-8"><script type="module">{observer}</script>'
-            f'<script type="module">{script}</script>')  # fmt: skip
+            f'<!doctype html><meta charset="utf-8"><script>{{{observer}}}</script>'
+            f'<script type="{script_type}">{script}</script>')  # fmt: skip
         browser.evaluate(f"""const frame = document.createElement('iframe');
             Object.assign(frame, {{ id: '{self.name}', src: '/{self.name}#{fragment}' }});
             await new Promise((resolve) => {{

@@ -11,10 +11,11 @@ from typing import Any, Iterator
 import pytest
 
 import manual
+import npm
 from harness import wait_until
 from network_lab import Site
 from network_lab import sites  # noqa: F401 (fixture)
-from recipe_lab import (ICE_RESPONSES, Page, bundled, default_token, node_stopped,
+from recipe_lab import (ICE_RESPONSES, Page, browserified, bundled, default_token, node_stopped,
                         set_visitors_token)
 from rtc_peers import TIMEOUT_S
 from site_templates import TEMPLATES, replaced
@@ -95,6 +96,20 @@ def test_a_page_that_starts_while_the_node_is_down_gets_its_relays(site: Site) -
     wait_until(lambda: first.evaluate(ICE_RESPONSES), TIMEOUT_S, "the page tries again")
     second = Page(site.runtime("chromium", "symmetric NAT"), script, first_id)
     second.wait_printed("hello from ")
+    second.close()
+    first.close()
+
+
+def test_a_plain_script_reaches_a_page_that_browserify_has_built(site: Site) -> None:
+    script = replaced(r"(?m)^import .*", "", manual.example("libraries-peerjs"))
+    script = replaced(r"(?<=main\(\) \{)", manual.example("libraries-without-modules"), script)
+    built = browserified(f"const {{ Peer }} = require('peerjs');{script}")
+    library = (npm.PACKAGES / "peerjs/dist/peerjs.min.js").read_text()
+    first = Page(site.runtime("chromium", "only port 443"), built, script_type="text/javascript")
+    second = Page(site.runtime("chromium", "symmetric NAT"), f"{library}</script><script>{script}",
+                  first.wait_printed("online as "), script_type="text/javascript")  # fmt: skip
+    for page in (first, second):
+        page.wait_printed("hello from ")
     second.close()
     first.close()
 
