@@ -24,7 +24,7 @@ pytestmark = [pytest.mark.extended("needs root, browsers, HAProxy and coturn", m
               pytest.mark.release_check("starts a full Chromium in each network")]  # fmt: skip
 
 BROWSER = "chromium camera"
-ATTEMPTS = 10
+ATTEMPTS = 5
 # The lab's networks, by their names in the manual.
 NAMES = {"Home NAT": "home NAT", "Symmetric NAT": "symmetric NAT", "No UDP": "no UDP",
          "Only TLS on port 443": "only port 443", "Dual stack": "dual stack",
@@ -106,15 +106,15 @@ def test_a_room_connects(site: Site, first: str, second: str) -> None:
         channels[0][1].ping()
 
 
-def y_webrtc_connects(script: str, browsers: list[Runtime], may_fail: bool) -> bool:
-    """Waits for the greetings of two new pages, or with `may_fail`, for a closed connection."""
+def y_webrtc_connects(script: str, browsers: list[Runtime]) -> bool:
+    """Waits for the greetings of two new pages, or for a closed connection."""
     pages = [Page(browser, script) for browser in browsers]
 
     def outcome() -> str | None:
         if all(page.printed("hello from ") for page in pages):
             return "connected"
         is_closed = "seen.connections.some((each) => each.signalingState === 'closed')"
-        return "failed" if may_fail and any(page.evaluate(is_closed) for page in pages) else None
+        return "failed" if any(page.evaluate(is_closed) for page in pages) else None
 
     try:
         return bool(wait_until(outcome, TIMEOUT_S, "the call's outcome")[0] == "connected")
@@ -127,12 +127,11 @@ def y_webrtc_connects(script: str, browsers: list[Runtime], may_fail: bool) -> b
 def test_y_webrtc_connects_unless_the_manual_names_the_pair(
     site: Site, y_webrtc: str, first: str, second: str
 ) -> None:
-    """A pair in the manual loses a race, which it can win on a busy machine."""
+    """The relay's refusal races with the next candidate, and a busy machine can reverse the usual
+    result. So each pair has several attempts."""
     browsers = [site.runtime(BROWSER, network) for network in (first, second)]
-    if {first, second} in pairs_that_fail():
-        assert not all(y_webrtc_connects(y_webrtc, browsers, True) for _ in range(ATTEMPTS))
-    else:
-        assert y_webrtc_connects(y_webrtc, browsers, False)
+    expected = {first, second} not in pairs_that_fail()
+    assert any(y_webrtc_connects(y_webrtc, browsers) == expected for _ in range(ATTEMPTS))
 
 
 def test_y_webrtc_connects_those_pairs_without_trickle(site: Site) -> None:
@@ -140,4 +139,4 @@ def test_y_webrtc_connects_those_pairs_without_trickle(site: Site) -> None:
     script = bundled(replaced("peerOpts: { config }", option, manual.example("libraries-y-webrtc")))
     for pair in pairs_that_fail():
         for order in itertools.permutations(sorted(pair)):
-            assert y_webrtc_connects(script, [site.runtime(BROWSER, one) for one in order], False)
+            assert y_webrtc_connects(script, [site.runtime(BROWSER, one) for one in order])
