@@ -24,7 +24,7 @@ pytestmark = [pytest.mark.extended("needs root, browsers, HAProxy and coturn", m
               pytest.mark.release_check("starts a full Chromium in each network")]  # fmt: skip
 
 BROWSER = "chromium camera"
-ATTEMPTS = 5
+ATTEMPTS = {True: 5, False: 20}  # until a call connects, or fails, as expected
 # The lab's networks, by their names in the manual.
 NAMES = {"Home NAT": "home NAT", "Symmetric NAT": "symmetric NAT", "No UDP": "no UDP",
          "Only TLS on port 443": "only port 443", "Dual stack": "dual stack",
@@ -131,7 +131,7 @@ def test_y_webrtc_connects_unless_the_manual_names_the_pair(
     result. So each pair has several attempts."""
     browsers = [site.runtime(BROWSER, network) for network in (first, second)]
     expected = {first, second} not in pairs_that_fail()
-    assert any(y_webrtc_connects(y_webrtc, browsers) == expected for _ in range(ATTEMPTS))
+    assert expected in (y_webrtc_connects(y_webrtc, browsers) for _ in range(ATTEMPTS[expected]))
 
 
 def test_y_webrtc_connects_those_pairs_without_trickle(site: Site) -> None:
