@@ -34,6 +34,8 @@ static void check_result_write(const struct health *health, char out[HEALTH_TEXT
     snprintf(status, sizeof status, "returned %u", health->sight);
     if (health->sight < sizeof texts / sizeof texts[0] && texts[health->sight] != NULL)
         text = texts[health->sight];
+    if (health->sight == RELAY_NO_RESPONSE && health->path.len == 0)
+        text = "connected, but one of the relay's URLs did not answer a TURN request";
     snprintf(out, HEALTH_TEXT_BYTES, "its health check of %.190s %s",
              health_check_text(health, check), text);
 }

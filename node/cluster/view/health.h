@@ -5,6 +5,9 @@
 #include "gossip/gossip.h"
 
 #define HEALTH_TEXT_BYTES 320
+/* The result of a relay's check without a TURN response. It is an error status, so that no node
+ * gives a second opinion: one of release 1.11.0 would only connect, and find the relay healthy. */
+#define RELAY_NO_RESPONSE 503
 /* Writes what is checked, such as "http://192.0.2.7:8080/health". Returns `out`. */
 char *health_check_text(const struct health *, char out[HEALTH_TEXT_BYTES]);
 /* Writes why the peer has its health, such as "in maintenance: new disk". Returns `out`. */

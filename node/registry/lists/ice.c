@@ -9,8 +9,10 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "node/cluster/view/choice.h"
+#include "node/cluster/view/peer_machine.h"
 #include "node/registry/api/api_answer.h"
 #include "node/registry/lists/routes.h"
 #include "node/registry/lists/server_url.h"
@@ -70,6 +72,26 @@ static bool walk_is_cut(struct walk *walk)
     return walk->all != NULL && peer_order_next(&walk->all->peers, &walk->place) != NULL;
 }
 
+/* The URLs of one kind in a response. Several peers can have the same one. */
+struct listed_urls {
+    size_t count;
+    char urls[ICE_TURN_MAX][SERVER_URL_MAX_BYTES];
+    bool uses_tls[ICE_TURN_MAX];
+};
+
+/* Returns false if the URL is listed already, or the list is full. */
+static bool listed_add(struct listed_urls *listed, const char *url, bool uses_tls)
+{
+    for (size_t i = 0; i < listed->count; i++)
+        if (listed->uses_tls[i] == uses_tls && strcasecmp(listed->urls[i], url) == 0)
+            return false;
+    if (listed->count == ICE_TURN_MAX)
+        return false;
+    snprintf(listed->urls[listed->count], SERVER_URL_MAX_BYTES, "%s", url);
+    listed->uses_tls[listed->count++] = uses_tls;
+    return true;
+}
+
 /* --- Health --- */
 
 /* The classes of one archetype's healthy servers. They are collected only if a server fails. */
@@ -92,14 +114,27 @@ static void healthy_classes_collect(const struct api *api, const char *scheme,
             healthy->classes[healthy->count++] = server_class(walk.peer, url);
 }
 
-/* A server in maintenance is always omitted. One that is unhealthy, or whose node has died, is
- * omitted only if a healthy one can replace it, so that a visitor never loses its last relay. */
+static bool server_is_own(const struct view *view, const struct view_peer *peer)
+{
+    struct record record;
+
+    statement_record_of(peer->record, &record);
+    const struct view_member *origin = peer_machine_origin(view, &record);
+    return origin != NULL ? origin->is_self : record.home == view->own_tag;
+}
+
+/* A server in maintenance is always omitted, and so is another node's unhealthy relay. Any other
+ * that is unhealthy, or whose node has died, is omitted only if a healthy one can replace it, so
+ * that a check which fails by mistake does not cost a visitor its last relay. */
 static bool server_is_omitted(const struct api *api, const struct walk *walk, const char *url,
                               struct healthy_classes *healthy)
 {
     enum choice_grade grade = choice_grade_of(&api->view, walk->peer);
 
     if (grade == CHOICE_NEVER)
+        return true;
+    if (grade == CHOICE_FAILING && strcmp(walk->scheme, "turn") == 0 &&
+        !server_is_own(&api->view, walk->peer))
         return true;
     if (grade != CHOICE_FAILING && !view_peer_is_unattended(&api->view, walk->peer))
         return false;
@@ -112,6 +147,18 @@ static bool server_is_omitted(const struct api *api, const struct walk *walk, co
     return false;
 }
 
+bool ice_relay_is_failing(const struct api *api, struct span host)
+{
+    struct walk walk = walk_begin(api, "turn");
+    char url[SERVER_URL_MAX_BYTES];
+
+    while (api->view.unhealthy_count > 0 && walk_next(&walk, url))
+        if (span_equal(peer_contact_of(blob_span(walk.peer->record)).address, host) &&
+            choice_grade_of(&api->view, walk.peer) == CHOICE_FAILING)
+            return true;
+    return false;
+}
+
 /* --- STUN --- */
 
 /* The kinds of STUN addresses in one response. A host name counts as public. */
@@ -119,7 +166,7 @@ struct stun_reach {
     struct addr private_address; /* ADDR_NONE if there is none */
     bool has_public;
     bool omits_private; /* the client is a visitor at a public address, who cannot reach them */
-    size_t count;       /* servers in the response */
+    struct listed_urls listed;
 };
 
 /* If the client can reach none of the STUN servers, logs that and returns header lines. Browsers
@@ -153,7 +200,8 @@ static void put_stun(struct json_writer *json, const char *url, struct stun_reac
         if (reach->omits_private)
             return;
     }
-    reach->count++;
+    if (!listed_add(&reach->listed, url, false))
+        return;
     writer_object_open(json);
     writer_put_array(json, "urls");
     writer_string(json, url);
@@ -203,7 +251,7 @@ static bool put_stun_peers(const struct api *api, struct json_writer *json,
     char url[SERVER_URL_MAX_BYTES];
     struct healthy_classes healthy = {0};
 
-    while (reach->count < ICE_STUN_MAX && walk_next(&walk, url)) {
+    while (reach->listed.count < ICE_STUN_MAX && walk_next(&walk, url)) {
         if (view_peer_is_unattended(&api->view, walk.peer) || url_is_own_stun(api, url) ||
             server_is_omitted(api, &walk, url, &healthy))
             continue;
@@ -248,22 +296,22 @@ static const char *put_turn_peers(const struct api *api, const struct caller *ca
     char url[SERVER_URL_MAX_BYTES];
     struct healthy_classes healthy = {0};
     const char *why_none = "no peer with the archetype turn has registered an address and port";
-    size_t count = 0;
+    struct listed_urls listed = {0};
 
     snprintf(credentials.username, sizeof credentials.username, "%" PRIu64 ":%" PRIx64, until_s,
              caller->holder);
     if (!turn_secret_password(api->options.turn_secret, credentials.username, credentials.password))
         return "this node has no --turn-secret-file";
-    while (count < ICE_TURN_MAX && walk_next(&walk, url)) {
+    while (listed.count < ICE_TURN_MAX && walk_next(&walk, url)) {
         if (server_is_omitted(api, &walk, url, &healthy)) {
-            why_none = "all TURN servers are in maintenance";
+            why_none = "all TURN servers are unhealthy or in maintenance";
             continue;
         }
-        put_turn(json, url, server_uses_tls(walk.peer), &credentials);
-        count++;
+        if (listed_add(&listed, url, server_uses_tls(walk.peer)))
+            put_turn(json, url, server_uses_tls(walk.peer), &credentials);
     }
     *is_cut |= walk_is_cut(&walk);
-    return count > 0 ? NULL : why_none;
+    return listed.count > 0 ? NULL : why_none;
 }
 
 void ice_respond(struct api *api, struct http_exchange *exchange, const struct caller *caller,

@@ -5,6 +5,7 @@ import socket
 
 import pytest
 
+from fake_relay import fake_relay
 from harness import aurora, secret_file, wait_until
 
 
@@ -33,9 +34,9 @@ def maintain(node, peer_id):
 
 @pytest.mark.parametrize("kind", ["stun", "turn"])
 def test_unhealthy_server_is_omitted_while_an_equivalent_one_is_healthy(start, kind):
-    with socket.create_server(("127.0.0.1", 0)) as listener, socket.socket() as closed:
+    with fake_relay() as relay, socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
-        port, other_port = listener.getsockname()[1], closed.getsockname()[1]
+        port, other_port = relay.port, closed.getsockname()[1]
         node = start(
             f"{kind} 127.0.0.1:{port} id=healthy",
             f"{kind} 127.0.0.2:{port} interval=1",

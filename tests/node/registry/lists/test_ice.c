@@ -47,6 +47,19 @@ Test(ice, a_stun_server_that_is_a_peer_too_is_named_once)
     cr_assert_eq(count_of(answer_to("GET", "/v1/ice", NULL), "stun:"), 1);
 }
 
+Test(ice, peers_with_the_same_url_take_one_place)
+{
+    turn_secret_set(&stage->turn_secret, "north");
+    for (unsigned i = 0; i < ICE_TURN_MAX; i++) {
+        registered("stun", "192.0.2.8", 3478);
+        registered("turn", i % 2 ? "relay.example.net" : "Relay.example.net", 3479);
+    }
+    registered("stun", "192.0.2.9", 3478);
+    registered("turn", "192.0.2.9", 3479);
+    cr_assert_eq(count_of(answer_to("GET", "/v1/ice", NULL), "\"stun:"), 2);
+    cr_assert_eq(count_of(answer_to("GET", "/v1/ice", NULL), "\"credential\":"), 2);
+}
+
 Test(ice, the_stun_server_of_a_node_that_is_gone_is_not_named)
 {
     stage_peer(stage, STAGE_OTHER, "stun-of-n2", "stun", "");
