@@ -4,6 +4,7 @@
 # Nothing here depends on what visitors can register. Each probe prints the cause if it fails.
 
 RESULT_LIFETIME_S=7200
+COTURN_IS_SILENT="coturn does not respond; see \`systemctl status aurora-turn\`"
 
 visit() { # PATH CURL_OPTION...
     { [[ ! $require_token ]] || token_header; } | request -H @- "${@:2}" "https://$host$1" 2>&1
@@ -34,13 +35,14 @@ probe_https() {
 }
 
 probe_certificate() {
-    local chain remedy="run \`sudo aurora public renew\`"
+    local chain margin remedy="run \`sudo aurora public renew\`"
     [[ ! $behind_proxy ]] || remedy="renew it in your web server"
     chain=$(timeout 15 openssl s_client -4 -connect "$host:443" -servername "$name" \
         </dev/null 2>/dev/null) || true
     [[ $chain == *'BEGIN CERT'* ]] || { echo "no TLS response on TCP port 443" && return 1; }
-    echo "expires within 14 days; $remedy"
-    openssl x509 -noout -checkend $((14 * 86400)) <<<"$chain" >/dev/null
+    margin=$(certificate_margin_s "$FAILURE_DAYS" <<<"$chain") || return
+    echo "expires within $(certificate_format_margin "$margin"); $remedy"
+    openssl x509 -noout -checkend "$margin" <<<"$chain" >/dev/null
 }
 
 # curl cannot close a WebSocket, so it waits for its time limit, which grows with each attempt.
@@ -70,7 +72,7 @@ probe_relay() { # URL ICE_RESPONSE
     read -r address _ < <(getent ahostsv4 "$server") || { echo "no A record" && return 1; }
     # The client would take more than a minute to give up.
     [[ $server != "$host" ]] || stun_responds 127.0.0.1 3479 ||
-        { echo "coturn does not respond; see \`systemctl status aurora-turn\`" && return 1; }
+        { echo "$COTURN_IS_SILENT" && return 1; }
     mapfile -t login < <(jq -r '.ice_servers[] | select(.username) | .username, .credential' \
         <<<"$2")
     echo "no data; open $protocol port $port, or repeat \`aurora public up\` on that host"
@@ -79,14 +81,6 @@ probe_relay() { # URL ICE_RESPONSE
         turnutils_uclient "${flags[@]}" -y -c -n 3 -u "${login[0]-}" -w "${login[1]-}" \
         -p "$port" "$address" 2>&1 9>&-) || return
     kill $! 2>/dev/null || true
-}
-
-# This host's relays count even if the node omits them as unhealthy. Those of the other hosts are
-# tried too, because only an outsider sees a provider's firewall.
-relay_urls() { # ICE_RESPONSE
-    printf '%s\n' "turn:$host:3479" "turn:$host:3479?transport=tcp"
-    [[ $behind_proxy ]] || echo "turns:$host:443?transport=tcp"
-    jq -r '.ice_servers[].urls[] | select(test("^turns?:[a-z0-9]"))' <<<"$1"
 }
 
 # Prints the probe's last output. One lost packet or a busy moment must not raise an alarm.
@@ -106,36 +100,52 @@ report_probe() { # TITLE PROBE...
 }
 
 run_probes() {
-    local cause ice url
+    local cause ice url results
     cause=$(with_retries probe_address) || { echo "FAILED  address: $cause" && return; }
     report_probe certificate probe_certificate
     ice=$(with_retries probe_https) || { echo "FAILED  HTTPS: $ice" && return; }
     echo "ok      HTTPS"
-    {
+    results=$(
         report_probe WebSocket probe_websocket &
         report_probe "stun:$public_ip:3478" probe_stun &
         while read -r url; do
             report_probe "$url" probe_relay "$url" "$ice" &
-        done < <(relay_urls "$ice" | sort -u)
-    } | sort -b -k 2
+        done < <(relay_urls | sort -u)
+    )
+    relays_settle "$results" | sort -b -k 2
     report_probe address probe_address # the name may have changed while the probes used it
 }
 
-# After a failure, the timer repeats the check until it passes, so that the monitor recovers with
-# the site.
+# Tells HAProxy and the node first, because saving fails on a full disk. The old value is then
+# overwritten in place, which needs no space, so that HAProxy does not load it again.
+publish_result() { # HEALTHY_UNTIL HEALTH_OPTION...
+    local map=$STATE/edge.map
+    edge_command "set map $map healthy-until $1" >/dev/null || true
+    aurora health "site-$host" "${@:2}" >/dev/null || true
+    (edge_set healthy-until "$1") || [[ $1 != 0 ]] ||
+        awk 'NR == 1 && $1 == "healthy-until" { gsub(/[0-9]/, 0); print }' "$map" |
+        dd of="$map" conv=notrunc status=none || true
+}
+
+# The timer repeats the check after a failure, and while this host's report about a relay stands,
+# so that the monitor and /v1/ice recover with the site.
 check_site() {
     local results failure allocations
     echo "Checking https://$host as a visitor"
     allocations=$(relay_allocations)
     results=$(run_probes)
-    probe_allocations_record "$allocations"
-    echo "$results"
-    if failure=$(grep -m 1 ^FAILED <<<"$results"); then
-        edge_set healthy-until 0
-        aurora health "site-$host" unhealthy --reason "${failure:8:100}" >/dev/null
-        systemctl try-restart aurora-public.timer
-        return 1
+    failure=$(own_failures "$results")
+    failure=${failure%%$'\n'*}
+    if [[ $failure ]]; then
+        publish_result 0 unhealthy --reason "${failure:0:100}"
+    else
+        # HAProxy would notice only at its next check that the relay is back.
+        edge_command 'set server relay-check/node health up' >/dev/null || true
+        publish_result $((EPOCHSECONDS + RESULT_LIFETIME_S)) healthy
     fi
-    edge_set healthy-until $((EPOCHSECONDS + RESULT_LIFETIME_S))
-    aurora health "site-$host" healthy >/dev/null
+    probe_allocations_record "$allocations" || true
+    echo "$results"
+    [[ $results != *'FAILED  '* && $results != *"$(report_mark)"* ]] ||
+        systemctl try-restart aurora-public.timer
+    [[ $results != *'FAILED  '* ]]
 }

@@ -35,6 +35,7 @@ source "$HERE/updates.bash"
 source "$HERE/certificate.bash"
 source "$HERE/token.bash"
 source "$HERE/check.bash"
+source "$HERE/relay-health.bash"
 source "$HERE/traffic.bash"
 source "$HERE/invitation.bash"
 

@@ -47,7 +47,7 @@ def served_certificate(host: PublicHost) -> str:
 
 
 def age_certificate_and_token(lab: Lab, host: PublicHost) -> None:
-    certificate, key = lab.authority.sign("old", f"DNS:{NAME}", ends=13)
+    certificate, key = lab.authority.sign("old", f"DNS:{NAME}", begins=-77, ends=13)
     host.sh(f"cd {STATE} && cat {certificate} {key} >site.pem && "
             f"cp {certificate} acme-*/certs/site/cert.pem && systemctl reload aurora-edge && "
             "aurora token new --can public --can read --for 10d >token")  # fmt: skip

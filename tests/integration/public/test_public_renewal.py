@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from certificates import Authority
 from releases import ROOT
 
 pytestmark = pytest.mark.extended("needs jq")
@@ -51,3 +52,32 @@ def test_failing_certificate_requests_slow_down_to_one_a_day(tmp_path: Path) -> 
         True, False, True, True, False, False, True, False, True]  # fmt: skip
     assert requests_after(0, status=0, unit=""), "a user need not wait"
     assert requests_after(1) and requests_after(1), "a success ends the series"
+
+
+# Prints which of the three tests pass for the certificate $1.
+THRESHOLDS = """source "$0/certificate.bash"; source "$0/check.bash"; file=$1
+name=example.net host=example.net behind_proxy= TRIGGER_UNIT=aurora-public.timer
+timeout() { cat "$file"; }
+touch -d '25 hours ago' "$file.failing"; touch -d '3 hours ago' "$file.log"
+certificate_is_current "$file" && echo current
+probe_certificate >/dev/null && echo passes
+certificate_must_wait "$file.log" "$file.failing" "$file" && echo waits; :"""
+
+
+@pytest.mark.parametrize("lifetime, renewal, failure", [
+    (6, 2, 0.93), (45, 15, 7), (64, 21.3, 9.96), (90, 30, 14), (398, 30, 14)])  # fmt: skip
+def test_certificate_thresholds_follow_from_its_lifetime(
+    tmp_path: Path, lifetime: int, renewal: float, failure: float
+) -> None:
+    authority = Authority(tmp_path)
+
+    def verdict(left: float) -> set[str]:
+        file, _ = authority.sign("site", "DNS:example.net", begins=left - lifetime, ends=left)
+        words = ["bash", "-uc", THRESHOLDS, str(ROOT / "packaging/public"), file]
+        return set(subprocess.check_output(words, text=True).split())
+
+    waits = {"waits"} if lifetime > 6 else set()
+    assert verdict(renewal + 0.1) == {"current", "passes"} | waits
+    assert verdict(renewal - 0.1) == verdict(failure + 0.1) == {"passes"} | waits
+    assert verdict(failure - 0.1) == waits
+    assert verdict(-1) == {"waits"}
