@@ -128,10 +128,18 @@ paths:
       operationId: getHealth
       tags: [core]
       summary: Check that the node is running
+      parameters:
+        - name: relay
+          in: query
+          description: Returns 503 while a TURN server with this address is unhealthy
+          schema: {type: string}
       responses:
         "200":
           description: The node is running
           content: {application/json: {schema: {$ref: "#/components/schemas/NodeHealth"}}}
+        "503":
+          description: The TURN server that `relay` names is unhealthy
+          content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
   /ready:
     get:
       operationId: getReadiness
@@ -362,8 +370,8 @@ paths:
       description: >-
         The servers are the peers with the archetypes `stun` and `turn`. A `turn` peer that also has the archetype
         `turn-tls` gets a `turns:` URL. Servers in maintenance are omitted, and so are unhealthy ones while a healthy
-        one of the same kind and port remains. Instead of `read`, the token may have `rooms`, or `public` and any `send`
-        permission.
+        one of the same kind and port remains. Another node's unhealthy TURN server is always omitted. Instead of
+        `read`, the token may have `rooms`, or `public` and any `send` permission.
       x-right: read
       responses:
         "200":
