@@ -32,11 +32,13 @@ def wait_for(node, health):
 
 def wait_for_readers(own, other, is_working):
     def readers():
-        return (own.get("/health?relay=127.0.0.1").status_code == 200,
-                bool(other.get("/v1/ice").json().get("ice_servers")),
-                "relay" not in str(own.get("/v1/problems").json()["problems"]))  # fmt: skip
+        verdicts = {own.get("/health?relay=127.0.0.1").status_code == 200,
+                    bool(other.get("/v1/ice").json().get("ice_servers"))}  # fmt: skip
+        if not is_working:  # a problem that recurs stays listed after it has ended
+            verdicts.add("TURN request" not in own.get("/v1/problems").text)
+        return verdicts
 
-    wait_until(lambda: readers() == (is_working,) * 3, TIMEOUT_S, f"all say {is_working}")
+    wait_until(lambda: readers() == {is_working}, TIMEOUT_S, f"all say {is_working}")
 
 
 def test_relay_is_withdrawn_while_either_transport_is_silent(cluster, tmp_path):
