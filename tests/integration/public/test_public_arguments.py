@@ -72,9 +72,10 @@ def test_suggested_command_adds_signalling_and_keeps_the_rest(tmp_path: Path) ->
     assert words[4::2] == [*present, "signalling"]
 
 
-def test_contradicting_token_options_are_rejected() -> None:
+@pytest.mark.parametrize("switch", ["require-token", "behind-proxy"])
+def test_contradicting_options_are_rejected(switch: str) -> None:
     assert "contradict" in run("bash", "-euc", VALIDATE, ROOT / "packaging/public/settings.bash",
-                               "require-token=", "no-require-token=", status=1)  # fmt: skip
+                               f"{switch}=", f"no-{switch}=", status=1)  # fmt: skip
 
 
 @pytest.mark.parametrize("words, error", [

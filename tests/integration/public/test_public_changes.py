@@ -97,7 +97,8 @@ def test_only_a_dead_aaaa_record_fails(lab: Lab, host: PublicHost) -> None:
 def test_cdn_fails_until_the_node_trusts_it(lab: Lab, host: PublicHost) -> None:
     cdn = Machine(lab.internet, "cdn", CDN)
     pem, config = cdn.folder / "pem", cdn.folder / "cfg"
-    pem.write_text("".join(Path(one).read_text() for one in lab.authority.sign("cdn", f"DNS:{NAME}")))
+    signed = lab.authority.sign("cdn", f"DNS:{NAME}")
+    pem.write_text("".join(Path(one).read_text() for one in signed))
     config.write_text(CDN_CONFIG.format(pem=pem, address=host.address))
     cdn.spawn("haproxy", "-db", "-f", config)
     cdn.wait_listening(443)
