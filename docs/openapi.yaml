@@ -2590,7 +2590,12 @@ components:
         since: {type: string, description: "When the problem began, or else when this node first saw it (UTC)"}
         duration_s: {type: integer, format: int64}
         failures: {type: integer, format: int64, description: How often the service has failed without five quiet minutes}
-    HeartbeatRequest: {type: object, required: [peer_id], properties: {peer_id: {$ref: "#/components/schemas/PeerId"}}}
+    HeartbeatRequest:
+      type: object
+      required: [peer_id]
+      properties:
+        peer_id: {$ref: "#/components/schemas/PeerId"}
+        lease_token: {type: string, description: "The token that a visitor sent to /register, which moves its peer to this address"}
     Acknowledgement: {type: object, required: [messages], properties: {messages: {type: array, items: {type: string}}}}
     Rejection:
       type: object

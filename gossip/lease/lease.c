@@ -9,6 +9,7 @@
 #include "gossip/core/signing.h"
 #include "gossip/lease/batch.h"
 #include "gossip/lease/conn_set.h"
+#include "gossip/lease/handover.h"
 #include "gossip/lease/holder.h"
 #include "gossip/lease/machine.h"
 #include "gossip/membership/health.h"
@@ -43,6 +44,7 @@ void lease_free(struct gossip *g)
         peer_set_lease_timer(g, lease->peer, NULL);
         holder_drop(g, lease);
         conn_sets_free(lease);
+        mem_free(lease->successor);
         mem_free(lease);
     }
     table_free(&g->leases->holders);
@@ -86,6 +88,7 @@ static void lease_drop(struct gossip *g, struct lease *lease)
     peer_set_lease_timer(g, lease->peer, NULL);
     holder_drop(g, lease);
     conn_sets_free(lease);
+    mem_free(lease->successor);
     mem_free(lease);
 }
 
@@ -243,8 +246,7 @@ enum gossip_result lease_token_check(const struct record *record, const uint8_t 
         return RESULT_OK;
     if (token_hash == NULL)
         return is_needed ? RESULT_TOKEN_NEEDED : RESULT_OK;
-    bool is_right = key_equal(record->token_hash, token_hash, LEASE_TOKEN_HASH_BYTES);
-    return is_right ? RESULT_OK : RESULT_WRONG_TOKEN;
+    return record_accepts_token(record, token_hash) ? RESULT_OK : RESULT_WRONG_TOKEN;
 }
 
 /* Checks the command's token against our record of the peer. */
@@ -278,17 +280,19 @@ void lease_heartbeat(struct gossip *g, struct peer *peer, const struct command *
     reply->result = lease->has_token ? lease_allows(g, lease, command, false) : RESULT_OK;
     if (reply->result == RESULT_OK && command->conn_set != 0)
         take_first_turn(g, lease);
+    bool keeps_timer = reply->result == RESULT_OK && handover_on_heartbeat(g, lease, command);
     reply->record = blob_retain(lease_record(g, lease));
     if (reply->result != RESULT_OK)
         return;
     /* After a power cut, only heartbeats within a TTL of the saved one are allowed for. */
     bool is_late = lease->heartbeat_ms + lease->ttl_s * INT64_C(1000) < (int64_t)g->now.mono_ms;
-    lease_renew(g, lease, lease->ttl_s * 1000ull, (int64_t)g->now.mono_ms);
+    if (!keeps_timer)
+        lease_renew(g, lease, lease->ttl_s * 1000ull, (int64_t)g->now.mono_ms);
     if (is_late)
         lease_report_standby(g, lease);
     if (command->conn_set != 0)
         conn_set_add(g, lease, command->origin, command->conn_set);
-    reply->expires_in_ms = peer_expires_in_ms(g, peer);
+    reply->expires_in_ms = keeps_timer ? lease->ttl_s * 1000ull : peer_expires_in_ms(g, peer);
     event_push(g, (struct gossip_event){
                       .kind = GOSSIP_EVENT_HEARTBEAT,
                       .heartbeat = {blob_retain(reply->record), reply->expires_in_ms},
@@ -403,6 +407,6 @@ void lease_on_timer(struct gossip *g, struct lease *lease, bool awaits_check)
         timer_set(&g->timers, &lease->timer, TIMER_LEASE, g->now.mono_ms + POSTPONE_MS);
     else if (health_data_never_expires(&record))
         timer_set(&g->timers, &lease->timer, TIMER_LEASE, g->now.mono_ms + lease->ttl_s * 1000ull);
-    else
+    else if (!handover_on_expiry(g, lease))
         lease_end(g, lease, DELETE_EXPIRED);
 }

@@ -22,6 +22,7 @@ struct lease {
     struct peer *peer;
     struct holder *holder; /* the client that registered the peer, or NULL if unknown */
     struct conn_set *conn_sets;
+    struct successor *successor; /* owned; NULL unless another address has renewed (handover.h) */
     /* Time of the last heartbeat; negative if it was before this node started. */
     int64_t heartbeat_ms;
     uint32_t index; /* index in leases.all */

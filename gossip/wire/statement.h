@@ -216,14 +216,38 @@ struct record {
     uint32_t tail_count;
 };
 
-/* Begins the hash of a lease token that a node has derived from its client's address. */
+/* Begins the hash of a lease token that a node has derived from its client's address. The bytes up
+ * to DERIVED_TOKEN_OWN_AT identify that address. If the client has sent a token of its own, the
+ * rest is the end of that token's hash. Either part proves ownership. */
 #define DERIVED_TOKEN_MARK       "addr"
 #define DERIVED_TOKEN_MARK_BYTES 4
+#define DERIVED_TOKEN_OWN_AT     10
+#define DERIVED_TOKEN_OWN_BYTES  (LEASE_TOKEN_HASH_BYTES - DERIVED_TOKEN_OWN_AT)
 
 static inline bool record_has_derived_token(const struct record *record)
 {
     return record->has_token && span_equal(span_of(record->token_hash, DERIVED_TOKEN_MARK_BYTES),
                                            span_of(DERIVED_TOKEN_MARK, DERIVED_TOKEN_MARK_BYTES));
+}
+
+static inline bool record_has_address_of(const struct record *record, const uint8_t *hash)
+{
+    return record_has_derived_token(record) &&
+           key_equal(record->token_hash, hash, DERIVED_TOKEN_OWN_AT);
+}
+
+static inline bool record_has_own_token_of(const struct record *record, const uint8_t *hash)
+{
+    return record_has_derived_token(record) &&
+           key_equal(record->token_hash + DERIVED_TOKEN_OWN_AT, hash + DERIVED_TOKEN_OWN_AT,
+                     DERIVED_TOKEN_OWN_BYTES);
+}
+
+/* Returns true if a client that presents this hash owns the record, which must have a token. */
+static inline bool record_accepts_token(const struct record *record, const uint8_t *hash)
+{
+    return key_equal(record->token_hash, hash, LEASE_TOKEN_HASH_BYTES) ||
+           record_has_address_of(record, hash) || record_has_own_token_of(record, hash);
 }
 
 /* Returns true if the client knows a lease token for the record. Otherwise it may be a client of
@@ -334,6 +358,9 @@ struct command {
     /* True if the last connection of `conn_set` has closed. The command then does not renew the
      * lease. */
     bool is_farewell;
+    /* Only a visitor's POST /heartbeat has a claim (handover.h). It is sent after the permit. */
+    bool has_claim;
+    uint8_t claim[LEASE_TOKEN_HASH_BYTES];
     bool may_revive; /* see command_run_expired; never sent to another node */
     struct permit permit;
     /* For COMMAND_REPORT. A deregistration or a farewell has only a reason: its exit (loss.h). */

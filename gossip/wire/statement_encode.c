@@ -363,7 +363,8 @@ static void put_command_details(struct wire_writer *writer, const struct command
 {
     bool has_visitor = command->permit.visitor != 0;
     bool has_weight = has_visitor || command->change.weight != 0;
-    wire_put_array(writer, 7U + has_weight + 2U * has_visitor);
+    bool has_claim = has_visitor && command->has_claim;
+    wire_put_array(writer, 7U + has_weight + 2U * has_visitor + has_claim);
     wire_put_uint(writer, command->permit.action);
     wire_put_uint(writer, command->permit.is_admin);
     wire_put_uint(writer, command->permit.overrides_token);
@@ -377,6 +378,8 @@ static void put_command_details(struct wire_writer *writer, const struct command
         wire_put_uint(writer, command->permit.visitor);
         wire_put_uint(writer, command->permit.visitor_leases_max);
     }
+    if (has_claim)
+        put_token_hash(writer, true, command->claim);
 }
 
 struct blob *statement_of_command(const struct command *command, const struct key_pair *pair,

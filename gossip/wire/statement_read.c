@@ -430,6 +430,10 @@ static bool read_command_details(struct cursor cursor, struct command *command)
     uint64_t weight = count > 7 ? cursor_uint(&cursor) : 0;
     uint64_t visitor = count > 9 ? cursor_uint(&cursor) : 0;
     uint64_t leases_max = count > 9 ? cursor_uint(&cursor) : 0;
+    struct span claim = count > 10 ? cursor_bin(&cursor) : span_of("", 0);
+    command->has_claim = visitor != 0 && claim.len == sizeof command->claim;
+    if (command->has_claim)
+        memcpy(command->claim, claim.data, claim.len);
     command->permit =
         (struct permit){.scope = scope,
                         .action = (enum write_action)action,

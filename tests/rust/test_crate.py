@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import contextlib
+import http.client
 import json
 import os
 import pathlib
@@ -16,13 +17,15 @@ from typing import Any, Callable, Iterator
 
 import pytest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "integration/support"))
+sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[1] / "integration" / folder)
+                for folder in ("support", "access")]
 
 import bulk  # noqa: E402
 import manual  # noqa: E402
 from certificates import Authority  # noqa: E402
 from harness import BUILD, Cluster, Node, aurora, secret_file, wait_until  # noqa: E402
 from python_stage import Server, read_request  # noqa: E402
+from visitor_site import Site  # noqa: E402
 
 CALLS = ("register", "heartbeat", "discover", "sample", "health_check")
 TOKEN = "a-token-that-must-stay-secret"
@@ -423,3 +426,90 @@ def test_redirect_is_not_followed(node: Node) -> None:
 def test_local_node_is_reached_without_the_proxy(node: Node) -> None:
     for endpoint in node.http, node.http.replace("127.0.0.1", "localhost"):
         assert Client(endpoint, {"http_proxy": mock(502, "").url}).ok("health_check")
+
+
+def test_instances_omit_the_peer_of_a_dead_host(cluster: Cluster) -> None:
+    node, dead = cluster.start(2)
+    for home, name in (node, "living"), (dead, "lost"):
+        home.register(name, ["db"], health_report={"health": "healthy"}).raise_for_status()
+    client = Client(node.http)
+
+    def instances() -> list[str]:
+        return [peer["peer_id"] for peer in client.ok("instances", "db")]
+
+    wait_until(lambda: instances() == ["living", "lost"], 30, "both are listed")
+    dead.kill()
+    wait_until(lambda: instances() == ["living"], 60, "the dead host's peer is omitted")
+    assert client.ids("db") == ["living", "lost"]
+
+
+def test_metadata_survives_a_refused_change_and_a_removal(node: Node) -> None:
+    client = Client(node.http, metadata={"gpu": "é"})
+    client.ok("register", "192.0.2.7")
+    assert node.peers()["me"]["metadata"] == {"gpu": "é"}
+    client.ok("set_metadata", {"load": 1})
+    assert node.peers()["me"]["metadata"] == {"load": 1}
+    assert client.error("set_metadata", [1]).startswith("metadata:")
+    client.error("set_metadata", {"a": "x" * 9000}, status=413)
+    node.session.delete(node.url("/v1/peers/me")).raise_for_status()  # it is unprotected
+    client.ok("heartbeat")
+    assert node.peers()["me"]["metadata"] == {"load": 1}
+    assert "register first" in Client(node.http, registered=True).error("set_metadata", {})
+
+
+@pytest.mark.parametrize("name", ["me", "a/b?c#%20 ñ"])
+def test_deregistered_peer_stays_gone(node: Node, name: str) -> None:
+    client = Client(node.url("/dev"), peer_id=name)
+    client.ok("register")
+    client.error("clone_after_deregister", status=404)
+    assert "register first" in client.error("heartbeat")
+    client.ok("deregister")
+    assert not node.peers()
+    Client(node.url("/typo")).error("deregister", status=404)
+
+
+def test_lease_token_protects_the_peer(node: Node) -> None:
+    for _ in "first run", "restart":
+        client = Client(node.http, lease_token=TOKEN)
+        client.ok("register")
+        client.ok("heartbeat")
+    assert node.register("me").status_code == 401
+    Client(node.http).error("deregister", status=403)
+    assert Client(node.http, lease_token="a b").error("register").startswith("lease token:")
+    client.ok("deregister")
+    assert not node.peers()
+
+
+def test_visitor_moves_and_restarts(cluster: Cluster) -> None:
+    site = Site(cluster)
+    visitor = site.visitor("198.51.100.1")
+
+    def forward(connection: socket.socket, _: Server) -> None:
+        with connection.makefile("rb") as stream:
+            method, path, _version = stream.readline().decode().split()
+            headers = http.client.parse_headers(stream)
+            body = stream.read(int(headers.get("Content-Length", 0)))
+        response = visitor.request(method, path, headers=dict(headers), data=body)
+        connection.sendall(b"HTTP/1.0 %d X\r\n\r\n%s" % (response.status_code, response.content))
+
+    proxy = cleanup.enter_context(Server(forward))
+
+    def agent(**env: str) -> Client:
+        return Client(proxy.url, env, peer_id="visitor-a", archetypes=["browser"])
+
+    first = agent()
+    first.ok("register", "10.0.0.1")
+    visitor = site.visitor("198.51.100.2")
+    assert "silent for its TTL" in agent().error("register", "10.0.0.2", status=401)
+    first.ok("register", "10.0.0.2")
+    assert site.node.peers()["visitor-a"]["address"] == "10.0.0.2"
+    # A restart at the same address needs no file, and one at another address uses the secret.
+    home = str(cluster.folder / "home")
+    agent(HOME=home).ok("register", "10.0.0.2")
+    assert os.stat(f"{home}/.config/aurora-p2p/lease.key").st_mode & 0o777 == 0o600
+    visitor = site.visitor("198.51.100.3")
+    last = agent(HOME=home)
+    last.ok("register", "10.0.0.3")
+    visitor = site.visitor("198.51.100.4")
+    last.ok("deregister")
+    assert not site.node.peers()

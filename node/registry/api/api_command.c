@@ -327,6 +327,7 @@ static void answer_refusal(struct api *api, struct http_exchange *exchange,
     struct refusal refusal =
         is_report ? report_refusal(api, pending_of(exchange), result) : refusals[result];
     char text[TEXT_MAX_BYTES];
+    uint32_t ttl_s;
 
     assert(refusal.status >= 400);
     note_shared_limit(result);
@@ -342,7 +343,14 @@ static void answer_refusal(struct api *api, struct http_exchange *exchange,
         view_is_static_service(&api->view, peer_id_of(exchange)))
         refusal.text = "token: this peer is a static service, which only its node's configuration "
                        "can change; choose another peer_id";
-    if (result == RESULT_QUOTA_CLUSTER && reply->field != NULL) {
+    if ((result == RESULT_TOKEN_NEEDED || result == RESULT_WRONG_TOKEN) &&
+        visitor_owns_by_address(api, peer_id_of(exchange), &ttl_s)) {
+        snprintf(text, sizeof text,
+                 "token: this peer belongs to another address; try again once that address has "
+                 "been silent for its TTL of %u seconds, or choose another peer_id",
+                 (unsigned)ttl_s);
+        refusal.text = text;
+    } else if (result == RESULT_QUOTA_CLUSTER && reply->field != NULL) {
         static_assert(DELETIONS_MAX == 2000000, "the error states this limit");
         refusal.text =
             "quota: the cluster has reached its limit of 2,000,000 remembered deletions (see the "

@@ -375,7 +375,7 @@ static bool token_fits_lease(const struct api *api, struct span peer_id, struct 
         !record.has_token)
         return true;
     token_hash(token, hash);
-    return memcmp(hash, record.token_hash, sizeof hash) == 0;
+    return record_accepts_token(&record, hash);
 }
 
 static bool caller_may_use_name(struct api *api, struct http_exchange *exchange,

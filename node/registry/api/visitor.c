@@ -411,8 +411,16 @@ static void present_hash(struct api *api, const struct caller *caller, struct sp
         return;
     statement_record_of(peer->record, &record);
     for (size_t key = 0; derive_hash(api, key, caller, peer_id, derived); key++)
-        if (key_equal(derived, record.token_hash, sizeof derived))
-            memcpy(hash, derived, sizeof derived);
+        if (record_has_address_of(&record, derived))
+            memcpy(hash, record.token_hash, sizeof derived);
+    if (record_has_own_token_of(&record, hash)) /* release 1.11.0 compares whole hashes */
+        memcpy(hash, record.token_hash, sizeof derived);
+}
+
+/* Lets the client's own token, whose hash is `own`, prove ownership besides its address. */
+static void add_own_token(uint8_t derived[LEASE_TOKEN_HASH_BYTES], const uint8_t *own)
+{
+    memcpy(derived + DERIVED_TOKEN_OWN_AT, own + DERIVED_TOKEN_OWN_AT, DERIVED_TOKEN_OWN_BYTES);
 }
 
 void visitor_protect(struct api *api, const struct caller *caller,
@@ -422,10 +430,40 @@ void visitor_protect(struct api *api, const struct caller *caller,
 
     if (!caller_is_public(caller))
         return;
-    present_hash(api, caller, peer_id, &registration->has_shown, registration->shown_hash);
-    if (!registration->has_token)
+    if (!registration->has_token) {
         visitor_token_hash(api, caller, peer_id, registration->token_hash);
+        if (registration->has_shown)
+            add_own_token(registration->token_hash, registration->shown_hash);
+    }
     registration->has_token = true;
+    present_hash(api, caller, peer_id, &registration->has_shown, registration->shown_hash);
+}
+
+void visitor_claim(struct api *api, const struct caller *caller, const uint8_t *own_hash,
+                   struct command *heartbeat)
+{
+    uint8_t derived[LEASE_TOKEN_HASH_BYTES];
+    bool has_hash = false;
+
+    if (!caller_is_public(caller))
+        return;
+    present_hash(api, caller, heartbeat->peer_id, &has_hash, heartbeat->claim);
+    /* That may have copied the listed peer's own token, which the address alone must not gain. */
+    visitor_token_hash(api, caller, heartbeat->peer_id, derived);
+    add_own_token(heartbeat->claim, own_hash != NULL ? own_hash : derived);
+    heartbeat->has_claim = true;
+}
+
+bool visitor_owns_by_address(const struct api *api, struct span peer_id, uint32_t *ttl_s)
+{
+    const struct view_peer *peer = view_peer_find(&api->view, peer_id);
+    struct record record;
+
+    if (peer == NULL)
+        return false;
+    statement_record_of(peer->record, &record);
+    *ttl_s = record.peer.ttl_s;
+    return record_has_derived_token(&record) && !record.peer.is_signed;
 }
 
 void visitor_authorize(struct api *api, const struct caller *caller, struct command *command)

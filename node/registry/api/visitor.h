@@ -73,6 +73,11 @@ bool visitor_check_registration(struct api *, struct http_exchange *, const stru
 
 /* Applies rule 2 to a registration that already has the client's own lease token, if any. */
 void visitor_protect(struct api *, const struct caller *, struct gossip_registration *);
+/* Adds a visitor's claim (handover.h) to a heartbeat that needs no lease token. `own_hash` is the
+ * hash of the client's own token, or NULL. */
+void visitor_claim(struct api *, const struct caller *, const uint8_t *own_hash, struct command *);
+/* Returns true, and the peer's TTL, if the peer passes on once its address has been silent. */
+bool visitor_owns_by_address(const struct api *, struct span peer_id, uint32_t *ttl_s);
 /* Adds the derived lease token to a command, if that token protects the command's peer. */
 void visitor_authorize(struct api *, const struct caller *, struct command *);
 /* Computes the hash of the lease token that a new registration of this visitor gets. */

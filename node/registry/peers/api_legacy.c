@@ -3,10 +3,12 @@
  * on the exact responses, so these must not change. */
 #include <string.h>
 
+#include "base/json_scan.h"
 #include "node/http/http_query.h"
 #include "node/registry/api/api_answer.h"
 #include "node/registry/api/confirmation.h"
 #include "node/registry/api/presync_request.h"
+#include "node/registry/api/token.h"
 #include "node/registry/api/visitor.h"
 #include "node/registry/lists/ice.h"
 #include "node/registry/peers/lease.h"
@@ -54,6 +56,23 @@ static void renew_instead(struct api *api, const struct api_call *call, struct s
                 &(struct gossip_command){.kind = GOSSIP_TELL_HOME, .to_home = heartbeat});
 }
 
+/* Hashes the `lease_token` of a visitor's request, whose body must be valid JSON. Returns false if
+ * there is none. Clients of the original service may send any other value under that name. */
+static bool own_token_read(const struct api_call *call, uint8_t hash[LEASE_TOKEN_HASH_BYTES])
+{
+    uint8_t room[TOKEN_MAX_BYTES + 2]; /* the token in quotes */
+    struct span token;
+
+    if (!caller_is_public(&call->caller))
+        return false;
+    struct span value = json_scan_member(call->request->body, "lease_token");
+    if (value.len == 0 || value.len > sizeof room || !json_scan_text(value, room, &token) ||
+        token.len == 0)
+        return false;
+    token_hash(token, hash);
+    return true;
+}
+
 void api_legacy_register(struct api *api, const struct api_call *call)
 {
     struct registration_body body;
@@ -67,6 +86,7 @@ void api_legacy_register(struct api *api, const struct api_call *call)
     } else if (visitor_repeats_registration(api, &call->caller, &body.registration)) {
         renew_instead(api, call, body.peer_id);
     } else if (caller_may_register(api, call->exchange, &call->caller, &body.registration)) {
+        body.registration.has_shown = own_token_read(call, body.registration.shown_hash);
         api_register_prepare(api, call->exchange, &call->caller, &body);
         api_register(api, call->exchange, ROUTE_REGISTER, &body.registration);
     }
@@ -91,6 +111,7 @@ void api_legacy_heartbeat(struct api *api, const struct api_call *call)
                               .permit =
                                   caller_permit(api, &call->caller, WRITE_TOKENLESS_HEARTBEAT)};
     struct registration_body body = {0};
+    uint8_t own[LEASE_TOKEN_HASH_BYTES];
 
     if (presync_request_wait(api, call, api_legacy_heartbeat))
         return;
@@ -98,6 +119,7 @@ void api_legacy_heartbeat(struct api *api, const struct api_call *call)
         command.peer_id = body.peer_id;
         command.may_revive = !api->options.never_revives && path_has_stage(call->request->path) &&
                              visitor_may_revive(&call->caller, body.peer_id);
+        visitor_claim(api, &call->caller, own_token_read(call, own) ? own : NULL, &command);
         if (visitor_check_heartbeat(api, call->exchange, &call->caller, body.peer_id))
             api_tell_home(api, call->exchange, &command);
     } else {
