@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
@@ -128,8 +129,8 @@ def test_upgraded_hosts_meet_at_new_addresses_and_the_last_one_serves(tmp_path: 
             assert f"turn:{second.dns_name}:3479" in lab.request("/v1/ice", url=url)[1]
 
         with first.closed("", "drop"):
-            wait_until(lambda: second.sh("aurora members || true").count("alive") == 1, TIMEOUT_S,
-                       "the first host is missed")  # fmt: skip
+            wait_until(lambda: re.search("dead|unreachable", second.sh("aurora members || true")),
+                       TIMEOUT_S, "the first host is missed")  # fmt: skip
             assert_serves_alone()
             second.reboot()
             second.sh("systemctl stop aurora-public.timer; aurora status --wait --timeout 120")
