@@ -95,6 +95,7 @@ def test_node_is_reloaded_only_after_a_change(site: Site) -> None:
 @pytest.mark.parametrize("records", [(1, 2), (71, 72), ()], ids=["right", "outdated", "no DNS"])
 def test_lost_host_stays_a_seed_and_causes_a_warning(site: Site, records: tuple[int, ...]) -> None:
     site.records("site", *records)
+    site.records("h2", *records[1:])
     site.members(worker="alive")
     assert "h2.test" in site.renew()
     assert "reaches none of the site's other hosts (h2.test)" in site.warning()
