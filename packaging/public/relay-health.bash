@@ -83,7 +83,8 @@ relays_compare() { # RESULTS
     local results=$1 url state reason line
     while IFS=$'\t' read -r url _ state reason; do
         if relay_is_own "$url"; then
-            [[ $state == failing ]] && grep -qxF "ok      $url" <<<"$results" || continue
+            [[ $state == failing ]] || continue
+            grep -qxF "ok      $url" <<<"$results" || continue
             line="FAILED  $url: $reason"
         else
             ! relay_needs_probe "$state" "$reason" || continue

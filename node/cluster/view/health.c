@@ -25,8 +25,8 @@ static void check_result_write(const struct health *health, char out[HEALTH_TEXT
         [SEEN_SILENT] = "timed out or found no route",
         [SEEN_STRANGE] = "received no valid HTTP response",
         [SEEN_NO_TLS] = "failed during the TLS handshake",
-        [SEEN_BAD_CERTIFICATE] = "could not verify the certificate (expired, wrong host name, or "
-                                 "unknown certificate authority)",
+        [SEEN_BAD_CERTIFICATE] = ("could not verify the certificate (expired, wrong host name, or "
+                                  "unknown certificate authority)"),
     };
     char check[HEALTH_TEXT_BYTES], status[32];
     const char *text = status;
