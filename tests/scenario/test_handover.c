@@ -60,7 +60,7 @@ Test(handover, new_address_registers_after_a_ttl_of_silence)
     for (size_t node = 0; node < 2; node++) {
         boot(OLD);
         for (int second = 1; second < TTL_S + 3; second++) {
-            renew(node, second % 2 == 1 ? NEW : EVE);
+            renew(node, second < TTL_S / 2 ? NEW : EVE);
             cr_assert(cluster_sees_peer(c, WITNESS, "agent"));
             if (second == TTL_S - 5)
                 cr_assert_not(registers(node, NEW));
