@@ -240,6 +240,7 @@ test-systemd: build-extended # needs root
 	    $(addprefix tests/integration/packaging/,test_systemd.py test_debian.py)
 test-wasm: all
 	$(Q)$(IN_BUILD) tests/rust/wasm
+	$(Q)$(IN_BUILD) tests/run tests/rust/wasm_browser.py tests/rust/wasm_calls.py
 compatibility: build-extended # needs root
 	$(Q)$(IN_BUILD) tests/compatibility/run
 release-check: # needs root; STEPS="NAME..."

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tests the WebAssembly build in Chromium. The page and the node have different origins.
 
-tests/rust/wasm builds the module and runs this file, whose name keeps it out of `.ci/run rust`."""
+It needs the module that tests/rust/wasm builds, so its name keeps it out of `tests/run
+tests/rust`. `make test-wasm` and `.ci/run rust` run it."""
 
 from __future__ import annotations
 
@@ -81,7 +82,7 @@ def all_calls(url: str) -> list[str]:
 @pytest.fixture(scope="module")
 def page(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Page]:
     folder, made = tmp_path_factory.mktemp("page"), Page()
-    site = shutil.copytree(BUILD / "rust-wasm", folder / "site")
+    site = shutil.copytree(BUILD / "rust-wasm/original", folder / "site")
     with Server(made.respond) as control, pages.served(site) as url:
         (site / "index.html").write_text(PAGE.replace("CONTROL", control.url))
         with pages.shown(url, folder):

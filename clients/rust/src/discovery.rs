@@ -2,6 +2,8 @@
 //! Registers one peer, and discovers others.
 
 use crate::access_token::AccessToken;
+#[cfg(target_arch = "wasm32")]
+use crate::browser::library::{Calls, Write};
 use crate::error::error;
 pub use crate::error::DiscoveryError;
 use crate::lease::Lease;
@@ -62,23 +64,27 @@ struct Page {
     cursor: Option<String>,
 }
 
-/// A client for one peer and one node. It sends no requests in the background.
+/// A client for one peer and one node. Unless it makes calls in a browser, it sends no requests in
+/// the background.
 #[derive(Clone, Serialize)]
 pub struct DiscoveryClient {
-    config: DiscoveryConfig,
-    peer_id: String,
-    archetypes: Vec<String>,
+    pub(crate) config: DiscoveryConfig,
+    pub(crate) peer_id: String,
+    pub(crate) archetypes: Vec<String>,
     /// Whether `register` has succeeded. Set it to renew a peer that another client registered.
     pub registered: bool,
     #[serde(skip)]
-    metadata: Value,
+    pub(crate) metadata: Value,
     #[serde(skip)]
-    lease: Lease,
+    pub(crate) lease: Lease,
     /// Clones share this, so that one which sends heartbeats never restores an outdated record.
     #[serde(skip)]
     registration: Arc<Mutex<Option<Value>>>,
     #[serde(skip)]
     node: Result<Node, DiscoveryError>,
+    #[cfg(target_arch = "wasm32")]
+    #[serde(skip)]
+    pub(crate) calls: Calls,
 }
 
 impl DiscoveryClient {
@@ -93,6 +99,8 @@ impl DiscoveryClient {
             metadata: Value::Null,
             lease: Lease::default(),
             registration: Arc::default(),
+            #[cfg(target_arch = "wasm32")]
+            calls: Calls::default(),
         }
     }
 
@@ -175,6 +183,10 @@ impl DiscoveryClient {
 
     /// Renews the lease. If the node no longer has the peer, repeats this client's registration.
     pub async fn heartbeat(&self) -> Result<(), DiscoveryError> {
+        #[cfg(target_arch = "wasm32")]
+        if let Some(result) = self.calls.write(Write::Heartbeat).await {
+            return result;
+        }
         let node = self.node()?;
         if !self.registered {
             return Err(error("the peer is not registered; call register first"));
@@ -196,6 +208,9 @@ impl DiscoveryClient {
     pub async fn deregister(&mut self) -> Result<(), DiscoveryError> {
         *self.registration() = None;
         self.registered = false;
+        // The JavaScript client may never have reached the node, so the request below decides.
+        #[cfg(target_arch = "wasm32")]
+        self.calls.write(Write::Deregister).await;
         let token = self.lease.token(&self.peer_id);
         self.node()?.delete_peer(&self.peer_id, &token).await
     }
@@ -263,6 +278,10 @@ impl DiscoveryClient {
     }
 
     async fn send_registration(&self, registration: &Value) -> Result<(), DiscoveryError> {
+        #[cfg(target_arch = "wasm32")]
+        if let Some(result) = self.calls.write(Write::Register(registration)).await {
+            return result;
+        }
         let node = self.node()?;
         if self.lease.is_protected {
             let token = self.lease.token(&self.peer_id);
@@ -280,12 +299,12 @@ impl DiscoveryClient {
         body
     }
 
-    fn registration(&self) -> MutexGuard<'_, Option<Value>> {
+    pub(crate) fn registration(&self) -> MutexGuard<'_, Option<Value>> {
         let registration = self.registration.lock();
         registration.unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn node(&self) -> Result<&Node, DiscoveryError> {
+    pub(crate) fn node(&self) -> Result<&Node, DiscoveryError> {
         self.node.as_ref().map_err(Clone::clone)
     }
 }

@@ -4,6 +4,8 @@
 #![warn(missing_docs)]
 
 mod access_token;
+#[cfg(target_arch = "wasm32")]
+pub mod browser;
 pub mod discovery;
 mod error;
 mod lease;

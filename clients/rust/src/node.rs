@@ -21,7 +21,7 @@ pub(crate) type Parameter<'a> = (&'a str, Option<&'a str>);
 #[derive(Clone)]
 pub(crate) struct Node {
     http: Client,
-    base_url: String,
+    pub base_url: String,
     pub token: AccessToken,
     pub timeout: Duration,
 }

@@ -63,7 +63,7 @@ def test_quick_integration_tests_run_once_with_sanitizers(tmp_path, system):
 
 
 def test_summary_has_the_ten_slowest_files_of_each_job(tmp_path):
-    for name in (".ci/packages", "make", "tests/rust/build"):
+    for name in (".ci/packages", "make", "tests/rust/build", "tests/rust/wasm"):
         write(tmp_path / name, "#!/bin/sh\n")
     for name, count in {".ci/fresh": 12, "tests/run": 1}.items():
         write(tmp_path / name,
@@ -72,7 +72,7 @@ def test_summary_has_the_ten_slowest_files_of_each_job(tmp_path):
     summary = run(script, "fresh", "rust", env=with_programs_of(tmp_path)).split("\n\n")[-1]
     assert [line.partition(" in ")[0] for line in summary.splitlines()[:-1]] == [
         "ci: fresh passed", *(f" {seconds} s .ci/fresh" for seconds in range(12, 2, -1)),
-        "ci: rust passed", " 1 s tests/run"]
+        "ci: rust passed", " 1 s tests/run", " 1 s tests/run"]
 
 
 def test_each_retried_test_exists_and_needs_a_reason(tmp_path):

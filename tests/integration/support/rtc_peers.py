@@ -91,6 +91,7 @@ class CommandServer(socketserver.ThreadingTCPServer):
         self.client_root = client_root
         self.commands: list[dict[str, Any]] = []
         self.pages = {"/": PAGE}
+        self.folders = {"/clients/": client_root}  # by path prefix; the default is the repository
         self.results: dict[int, dict[str, Any]] = {}
         self.changed = threading.Condition()
         threading.Thread(target=self.serve_forever, daemon=True).start()
@@ -117,7 +118,7 @@ class CommandHandler(http.server.SimpleHTTPRequestHandler):
     def do_GET(self) -> None:
         server = self.server
         if self.path in server.pages:
-            is_script = self.path.endswith(".js")
+            is_script = self.path.partition("?")[0].endswith(".js")
             self.reply(server.pages[self.path], "text/javascript" if is_script else "text/html")
         elif self.path.startswith("/commands/"):
             number = int(Path(self.path).name)
@@ -125,7 +126,7 @@ class CommandHandler(http.server.SimpleHTTPRequestHandler):
                 exists = server.changed.wait_for(lambda: number < len(server.commands), 5)
             self.reply(json.dumps(server.commands[number] if exists else None))
         else:
-            self.directory = str(server.client_root if self.path.startswith("/clients/") else ROOT)
+            self.directory = str(server.folders.get(f"/{self.path.split('/')[1]}/", ROOT))
             super().do_GET()
 
     def do_POST(self) -> None:
