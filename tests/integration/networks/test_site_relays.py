@@ -104,10 +104,11 @@ def test_quota_admits_the_promised_calls_of_each_address(site: Site) -> None:
     assert allocate(site, server).address
 
 
-def wait_for_problems(site: Site, names: set[str]) -> None:
+def wait_for_problems(site: Site, names: set[str], ignored: tuple[str, ...] = ()) -> None:
     def failing_services() -> set[str]:
         report = json.loads(site.servers[1].aurora("problems", "--json", "--for", "0"))
-        return {problem["name"] for problem in report["problems"] if problem["kind"] == "service"}
+        return {problem["name"] for problem in report["problems"]
+                if problem["kind"] == "service" and problem["name"] not in ignored}  # fmt: skip
 
     wait_until(lambda: failing_services() == names, TIMEOUT_S, f"the problems are {names}")
 
@@ -128,8 +129,9 @@ def test_stopped_relay_is_reported_and_withdrawn(site: Site) -> None:
 @pytest.mark.release_check("waits for health checks")
 def test_expired_certificate_is_reported(site: Site) -> None:
     server = site.servers[0]
-    wait_for_problems(site, set())
+    relays = ("turn", "turn-tls")  # their check may notice HAProxy's restarts
+    wait_for_problems(site, set(), relays)
     for days, problems in ((-1, {"site"}), (30, set())):
         stop(server.haproxy)
         server.start_haproxy(certificate_days=days)
-        wait_for_problems(site, problems)
+        wait_for_problems(site, problems, relays)

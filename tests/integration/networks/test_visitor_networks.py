@@ -6,7 +6,6 @@ from __future__ import annotations
 import contextlib
 import json
 import re
-import signal
 from typing import Iterator
 
 import pytest
@@ -15,7 +14,7 @@ import site_config
 from call_lab import in_release_check
 from harness import wait_until
 from internet import NETWORKS
-from network_lab import ALLOCATIONS_MAX, Site, site_fixture, sites  # noqa: F401 (fixtures)
+from network_lab import ALLOCATIONS_MAX, TURN_PORT, Site, site_fixture, sites  # noqa: F401
 from rtc_peers import TIMEOUT_S, PeerError
 
 pytestmark = pytest.mark.extended("needs root, browsers, HAProxy and coturn", minutes=1)
@@ -118,15 +117,14 @@ def test_class_of_twelve_connects_through_relays(site: Site) -> None:
 
 @contextlib.contextmanager
 def only_relay(site: Site, index: int) -> Iterator[None]:
-    """Freezes the other coturns. They still pass their TCP checks, so they stay listed."""
-    others = [server.coturn for server in site.servers if server is not site.servers[index]]
-    try:
-        for coturn in others:
-            coturn.send_signal(signal.SIGSTOP)
+    """The other coturns get no packet that is longer than a node's check, so they stay listed."""
+    others = [server for server in site.servers if server is not site.servers[index]]
+    with contextlib.ExitStack() as stack:
+        for server in others:
+            server.nft(f"""table ip silent {{ chain input {{ type filter hook input priority 0
+                th dport {TURN_PORT} ip length > 72 drop; }}; }}""")
+            stack.callback(server.nft, "delete table ip silent")
         yield
-    finally:
-        for coturn in others:
-            coturn.send_signal(signal.SIGCONT)
 
 
 @further
