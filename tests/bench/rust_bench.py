@@ -67,7 +67,7 @@ def requests(folder: Path, _seconds: Optional[float]) -> Iterator[dict[str, Any]
         for name, (size, count, rounds) in SIZES.items():
             ways = {way: functools.partial(round_trip_ms, way, size, count)
                     for way in ("rust", "javascript")}  # fmt: skip
-            in_turns(ways, 1)  # the warm-up
+            in_turns(ways, rounds // 5)  # lets the browser optimize each way's code
             times = in_turns(ways, rounds)
             yield row(f"round trip of {name} (ms)", times["rust"], times["javascript"],
                       "JavaScript", "ratio <= 1.1")  # fmt: skip

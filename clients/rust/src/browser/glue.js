@@ -2,7 +2,8 @@
 /* glue.js - calls the JavaScript library for the crate. wasm-bindgen ships it with the module.
  *
  * js.rs declares these functions. Options and JSON arrive as text. Bytes arrive as a view of the
- * module's memory, which is valid only until the function returns. */
+ * module's memory, which is valid only until the function returns. Passing text is slow, so absent
+ * options and descriptions are `undefined`. */
 
 /**
  * @typedef {import('../../../web/aurora.js').DiscoveryClient} Client
@@ -19,8 +20,11 @@ const errorOf = (code, message) => Object.assign(new Error(message), { code });
 /** @param {Uint8Array} bytes @param {string | undefined} json */
 const dataOf = (bytes, json) => (json === undefined ? bytes : JSON.parse(json));
 
-/** @param {string} text @param {AbortSignal} signal */
-const optionsOf = (text, signal) => ({ ...JSON.parse(text), signal });
+/** @param {string | undefined} text */
+const parse = (text) => text && JSON.parse(text);
+
+/** @param {string | undefined} text @param {AbortSignal} signal */
+const optionsOf = (text, signal) => ({ ...parse(text), signal });
 
 /** Resolves with the library's client class. The errors omit the URL, as all of the crate's do.
  * @param {string} url */
@@ -87,12 +91,12 @@ export function openPool(client, wanted, { signal }) {
 
 /** The library copies the bytes before request() and parts() return.
  * @param {Target} target @param {Uint8Array} bytes @param {string | undefined} json
- * @param {string} options @param {AbortController} controller */
+ * @param {string | undefined} options @param {AbortController} controller */
 export const request = async (target, bytes, json, options, { signal }) =>
   target.request(dataOf(bytes, json), optionsOf(options, signal));
 
 /** @param {Target} target @param {Uint8Array} bytes @param {string | undefined} json
- * @param {string} options @param {AbortController} controller */
+ * @param {string | undefined} options @param {AbortController} controller */
 export function openParts(target, bytes, json, options, { signal }) {
   const parts = target.parts(dataOf(bytes, json), optionsOf(options, signal));
   /* Frees the parts that have arrived, and were not read. */
@@ -126,9 +130,9 @@ export async function becomeReachable(client) {
 
 /** The library reads the bytes later, so they need a copy.
  * @param {Served} served @param {Uint8Array} bytes @param {string | undefined} json
- * @param {string} description */
+ * @param {string} [description] */
 export function resolveRequest({ resolve, reply }, bytes, json, description) {
-  resolve(reply(dataOf(bytes.slice(), json), JSON.parse(description)));
+  resolve(reply(dataOf(bytes.slice(), json), parse(description)));
 }
 
 /** @param {Served} served @param {string} message */
@@ -145,7 +149,7 @@ export const bytesOf = ({ data }) =>
   (data instanceof ArrayBuffer ? new Uint8Array(data) : undefined);
 
 /** @param {any} object @param {string} name */
-export const jsonOf = (object, name) => JSON.stringify(object[name] ?? null);
+export const jsonOf = (object, name) => JSON.stringify(object[name] ?? undefined);
 
 /** @param {any} object @param {string} name */
 export const textOf = (object, name) =>

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //! Answers the requests of other peers.
 
+use super::message::text_unless_null;
 use super::{js, CallError, Data, Reply};
 use crate::DiscoveryClient;
 use futures_util::future::{select, FutureExt};
@@ -98,7 +99,7 @@ where
         let reply = work.await.map_err(|failure| failure.to_string())?;
         let bytes = reply.data.as_bytes().unwrap_or_default();
         let json = reply.data.as_json().map(Value::to_string);
-        js::resolve_request(&served, bytes, json, &reply.description.to_string())
+        js::resolve_request(&served, bytes, json, text_unless_null(&reply.description))
             .map_err(|error| CallError::from_js(error).to_string())
     };
     if let Err(message) = outcome.await {

@@ -42,7 +42,7 @@ extern "C" {
         target: &JsValue,
         bytes: &[u8],
         json: Option<String>,
-        options: &str,
+        options: Option<String>,
         controller: &JsValue,
     ) -> Promise;
     #[wasm_bindgen(catch, js_name = openParts)]
@@ -50,7 +50,7 @@ extern "C" {
         target: &JsValue,
         bytes: &[u8],
         json: Option<String>,
-        options: &str,
+        options: Option<String>,
         controller: &JsValue,
     ) -> Result<JsValue, JsValue>;
     #[wasm_bindgen(js_name = nextPart)]
@@ -64,7 +64,7 @@ extern "C" {
         served: &JsValue,
         bytes: &[u8],
         json: Option<String>,
-        description: &str,
+        description: Option<String>,
     ) -> Result<(), JsValue>;
     #[wasm_bindgen(js_name = rejectRequest)]
     pub(super) fn reject_request(served: &JsValue, message: &str);
@@ -72,7 +72,7 @@ extern "C" {
     #[wasm_bindgen(js_name = bytesOf)]
     pub(super) fn bytes_of(message: &JsValue) -> Option<Vec<u8>>;
     #[wasm_bindgen(catch, js_name = jsonOf)]
-    pub(super) fn json_of(object: &JsValue, name: &str) -> Result<String, JsValue>;
+    pub(super) fn json_of(object: &JsValue, name: &str) -> Result<Option<String>, JsValue>;
     #[wasm_bindgen(js_name = textOf)]
     pub(super) fn text_of(object: &JsValue, name: &str) -> Option<String>;
     #[wasm_bindgen(js_name = isVerified)]

@@ -49,7 +49,7 @@ impl<'a> Request<'a> {
         Self {
             bytes,
             json: None,
-            options: json!({}),
+            options: Value::Null,
         }
     }
 
@@ -149,10 +149,14 @@ impl From<Data> for Reply {
     }
 }
 
+pub(super) fn text_unless_null(value: &Value) -> Option<String> {
+    (!value.is_null()).then(|| value.to_string())
+}
+
 /// JavaScript accepts deeper nesting than serde_json, and unpaired surrogates.
 fn json_field(message: &JsValue, name: &str) -> Result<Value, CallError> {
     let text = js::json_of(message, name).map_err(CallError::from_js)?;
-    serde_json::from_str(&text).map_err(|cause| {
+    serde_json::from_str(text.as_deref().unwrap_or("null")).map_err(|cause| {
         let cause = error(format!("{name}: Rust cannot represent this JSON: {cause}"));
         CallError::new(ErrorKind::Failed, cause)
     })

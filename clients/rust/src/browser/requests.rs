@@ -3,6 +3,7 @@
 
 use super::js::{self, AbortOnDrop};
 use super::library::Library;
+use super::message::text_unless_null;
 use super::{CallError, Reply, Request};
 use crate::{DiscoveredPeer, DiscoveryClient};
 use futures_util::stream::{self, LocalBoxStream, Stream, StreamExt};
@@ -131,7 +132,13 @@ impl Target {
             options,
         } = request;
         let cancel = AbortOnDrop::new();
-        let reply = js::request(&self.object, bytes, json, &options.to_string(), &cancel.0);
+        let reply = js::request(
+            &self.object,
+            bytes,
+            json,
+            text_unless_null(&options),
+            &cancel.0,
+        );
         let reply = reply.settled().await;
         cancel.finish();
         Reply::from_js(&reply?)
@@ -144,7 +151,13 @@ impl Target {
             options,
         } = request;
         let cancel = AbortOnDrop::new();
-        let parts = js::open_parts(&self.object, bytes, json, &options.to_string(), &cancel.0);
+        let parts = js::open_parts(
+            &self.object,
+            bytes,
+            json,
+            text_unless_null(&options),
+            &cancel.0,
+        );
         let reads = stream::try_unfold((parts, cancel, self), |state| async move {
             let parts = state.0.clone().map_err(CallError::from_js)?;
             match js::next_part(&parts).settled().await? {
