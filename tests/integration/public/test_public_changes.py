@@ -97,7 +97,7 @@ def test_only_a_dead_aaaa_record_fails(lab: Lab, host: PublicHost) -> None:
 def test_cdn_fails_until_the_node_trusts_it(lab: Lab, host: PublicHost) -> None:
     cdn = Machine(lab.internet, "cdn", CDN)
     pem, config = cdn.folder / "pem", cdn.folder / "cfg"
-    signed = lab.authority.sign("cdn", f"DNS:{NAME}")
+    signed = lab.authority.sign("cdn", f"DNS:{NAME},DNS:{host.dns_name}")
     pem.write_text("".join(Path(one).read_text() for one in signed))
     config.write_text(CDN_CONFIG.format(pem=pem, address=host.address))
     cdn.spawn("haproxy", "-db", "-f", config)
@@ -112,8 +112,12 @@ def test_cdn_fails_until_the_node_trusts_it(lab: Lab, host: PublicHost) -> None:
         host.sh(f"sed -i '1s|$|, {CDN}|' /etc/aurora/node.conf")
         up(host, "up")
         host.sh(f"grep 'unless . src .*{CDN}' /etc/aurora/public/haproxy.cfg")
+        lab.change_record(host.dns_name, CDN)
+        assert "cannot carry TURN" in host.public("up", 3)
+        host.sh(f"! grep -r {CDN} /etc/aurora/public/settings /etc/aurora/public/turnserver.conf")
     finally:
         lab.change_record(NAME, host.address)
+        lab.change_record(host.dns_name, host.address)
 
 
 @SLOW
