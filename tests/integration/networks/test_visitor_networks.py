@@ -122,7 +122,8 @@ def only_relay(site: Site, index: int) -> Iterator[None]:
     with contextlib.ExitStack() as stack:
         for server in others:
             server.nft(f"""table ip silent {{ chain input {{ type filter hook input priority 0
-                th dport {TURN_PORT} ip length > 72 drop; }}; }}""")
+                udp dport {TURN_PORT} ip length > 48 drop
+                tcp dport {TURN_PORT} ip length > 72 drop; }}; }}""")
             stack.callback(server.nft, "delete table ip silent")
         yield
 
