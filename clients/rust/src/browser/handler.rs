@@ -54,7 +54,9 @@ impl DiscoveryClient {
         let handler = Rc::new(handler);
         let start = js::Start::new(move |served, ended: js::Promise| {
             let work = serve(served, handler.clone()).boxed_local();
-            js::spawn(select(ended.settled().boxed_local(), work).map(drop));
+            // This is lazy, so a handler that never waits needs no callback.
+            let ended = async { ended.settled().await }.boxed_local();
+            js::spawn(select(work, ended).map(drop));
         });
         let mut limits = json!({});
         let HandlerOptions {
