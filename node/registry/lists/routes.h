@@ -6,6 +6,7 @@
 struct api;
 struct api_call;
 
+void api_legacy_health(struct api *, const struct api_call *);
 void api_legacy_discover(struct api *, const struct api_call *);
 void api_v1_peers(struct api *, const struct api_call *);
 void api_v1_archetypes(struct api *, const struct api_call *);

@@ -4,44 +4,14 @@
 #include <string.h>
 
 #include "base/json_scan.h"
-#include "node/http/http_query.h"
 #include "node/registry/api/api_answer.h"
 #include "node/registry/api/confirmation.h"
 #include "node/registry/api/presync_request.h"
 #include "node/registry/api/token.h"
 #include "node/registry/api/visitor.h"
-#include "node/registry/lists/ice.h"
 #include "node/registry/peers/lease.h"
 #include "node/registry/peers/registration_body.h"
 #include "node/registry/peers/routes.h"
-
-/* A public site's HAProxy learns the health of its host's relays with `relay=HOST`. */
-static bool names_failing_relay(struct api *api, struct span query)
-{
-    struct http_query reader;
-    struct http_parameter parameter;
-
-    http_query_begin(&reader, query, api->query.text);
-    while (http_query_next(&reader, &parameter) == QUERY_PARAMETER)
-        if (span_equal(parameter.name, span_of_text("relay")))
-            return ice_relay_is_failing(api, parameter.value);
-    return false;
-}
-
-void api_legacy_health(struct api *api, const struct api_call *call)
-{
-    struct json_writer json;
-
-    if (names_failing_relay(api, call->request->query)) {
-        api_error(api, call->exchange, 503, "this relay is unhealthy; see `aurora problems`");
-        return;
-    }
-
-    api_json_begin(api, &json);
-    writer_put_string(&json, "status", "healthy");
-    api_json_end(&json);
-    api_answer_scratch(api, call->exchange, (struct api_answer){.status = 200});
-}
 
 /* Some clients of the original service register again instead of sending heartbeats. Behind a
  * proxy that adds a public token, they cannot replace a record that they made without it. */

@@ -8,7 +8,7 @@ struct api_call;
 
 void api_legacy_register(struct api *, const struct api_call *);
 void api_legacy_heartbeat(struct api *, const struct api_call *);
-void api_legacy_health(struct api *, const struct api_call *);
+
 
 void api_v1_register(struct api *, const struct api_call *);
 void api_v1_peer(struct api *, const struct api_call *);

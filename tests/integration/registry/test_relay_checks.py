@@ -51,7 +51,8 @@ def test_relay_is_withdrawn_while_either_transport_is_silent(cluster, tmp_path):
             wait_for_readers(own, other, False)
             assert "did not answer a TURN request" in wait_for(other, "unhealthy")["health_reason"]
             assert own.get("/v1/ice").json()["ice_servers"], "its own node has no other"
-            assert own.get("/health?relay=127.0.0.2").status_code == own.get("/health").status_code == 200
+            assert own.get("/health?relay=127.0.0.2").status_code == 200
+            assert own.get("/health").status_code == 200
             relay.silent = set()
         wait_for_readers(own, other, True)
 
