@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* api_legacy.c - the original service's /register, /heartbeat and /health. Existing clients depend
- * on the exact responses, so these must not change. */
+/* api_legacy.c - the original service's /register and /heartbeat. Existing clients depend on the
+ * exact responses, so these must not change. */
 #include <string.h>
 
 #include "base/json_scan.h"

@@ -9,7 +9,6 @@ struct api_call;
 void api_legacy_register(struct api *, const struct api_call *);
 void api_legacy_heartbeat(struct api *, const struct api_call *);
 
-
 void api_v1_register(struct api *, const struct api_call *);
 void api_v1_peer(struct api *, const struct api_call *);
 void api_v1_delete(struct api *, const struct api_call *);
