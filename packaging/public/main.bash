@@ -61,7 +61,8 @@ print_summary() {
         "a month in the worst case (--relay-limit)."
     if [[ $host != "$name" ]]; then
         echo "Repeat a changed option, such as --can, on every host: visitors can use any of them."
-        echo "Give $name an A record for $public_ip."
+        [[ " $(addresses_of "$name" 2>/dev/null) " == *" $public_ip "* ]] ||
+            echo "Give $name an A record for $public_ip."
     fi
     echo "Open in your firewall: TCP 80, 443 and 3479; UDP 3478, 3479 and 49152-65535"
     echo "Test from a browser:   https://$name/demo"

@@ -66,7 +66,7 @@ def test_guides_switch_off_only_what_they_say(lab: Lab, host: PublicHost) -> Non
     defaults = host.sh(f"grep '^can ' {settings}").strip()
     for command in commands:
         host.sh(f"sed -i 's/^can .*/{defaults}/' {settings}")  # as after the first guide
-        stopped = re.findall("(?m)^  pages .*--can (.*)[)]", up(host, command))
+        stopped = re.findall("(?m)^  pages .*--can (.*)[)]", up(host, f"{command} --yes"))
         assert stopped == ["register", "send"], command
         assert lab.register("visitor-1", "browser") == lab.status("/peerjs/id") == 200
         assert lab.register("impostor", "worker") == 403

@@ -147,7 +147,7 @@ def test_page_gets_results_from_only_its_workers(tmp_path: Path) -> None:
                 check_request_survives_sigterm(page, impatient, survivor)
             assert [line for line in impostor.lines if line.startswith("request")] == ["request 3"]
 
-            host.sh(example("worker-site-can", "sh"))
+            host.sh(example("worker-site-can", "sh").strip() + " --yes")
             with home.running(example("worker-node", "sh")) as worker:
                 wait_listed(lab, "inference", "healthy", besides=ids.values())
                 assert Page(browser, "node").run() == "2 4 6"
