@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { webcrypto } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { DiscoveryClient, Identity, create, endpoints, errorOf, eventsOf, everywhere, nodes,
+import { DiscoveryClient, Identity, create, endpoints, errorOf, eventsOf, everywhere,
          packageUrl, someId, storageMade } from './support.mjs';
 
 test('a token is kept, and found again', async () => {
@@ -53,6 +53,19 @@ test('a change that is refused leaves the fields and the check as they were', as
   await client.register();
   const { port, ttl_seconds: ttl, check } = await client.peer(client.peerId);
   assert.deepEqual([port, ttl, check], [81, 120, undefined]);
+});
+
+test('a change that is forbidden is not part of the next registration', async (t) => {
+  const owner = await create({ tokenStorage: storageMade() });
+  await owner.register();
+  await everywhere(owner.peerId);
+  const client = await create({ peerId: owner.peerId, leaseToken: 'f'.repeat(32),
+                                metadata: { n: 1 } });
+  t.after(() => Promise.all([client.close(), owner.close()]));
+  assert.equal((await errorOf(client.register({ metadata: { n: 2 } }))).code, 'forbidden');
+  client.leaseToken = owner.leaseToken;
+  await client.register();
+  assert.deepEqual((await client.peer(client.peerId)).metadata, { n: 1 });
 });
 
 /* --- Identity -------------------------------------------------------------------------------- */

@@ -275,7 +275,7 @@ export class Description {
     try {
       return await say();
     } catch (error) {
-      if (['invalid', 'refused'].includes(error.code)) {
+      if (error.code === 'invalid' || error.status) {
         Object.assign(fields, before);
         this.check = checkBefore;
       }
