@@ -84,12 +84,12 @@ def test_malformed_frames_are_ignored():
 
 def test_payload_is_json_or_bytes():
     for data, expected in [("\u00e9", b'"\xc3\xa9"'), (None, b"null"), ((1, True), b"[1,true]")]:
-        assert encode_payload(data) == (expected, True, None)
-    assert encode_payload(array.array("H", [257]), [1]) == (b"\1\1", False, [1])
+        assert encode_payload(data)[:3] == (expected, True, None)
+    assert encode_payload(array.array("H", [257]), [1])[:3] == (b"\1\1", False, [1])
     number = type("int64", (bytes,), {"shape": (), "item": lambda _: 7})()  # as in NumPy
-    assert encode_payload(number) == (b"7", True, None)
+    assert encode_payload(number)[:3] == (b"7", True, None)
     scores = type("ndarray", (), {"shape": (2,), "tolist": lambda _: [0.5, 1]})()
-    assert encode_payload({"scores": scores}) == (b'{"scores":[0.5,1]}', True, None)
+    assert encode_payload({"scores": scores})[:3] == (b'{"scores":[0.5,1]}', True, None)
     assert [encode_payload(bytes(size)).is_large for size in (LIMIT, LIMIT + 1)] == [False, True]
     for data in (float("nan"), {"a": b"1"}, {1}, object(), "\ud800"):
         with pytest.raises(AuroraArgumentError, match="^data: "):

@@ -369,7 +369,10 @@ Test(service_health, an_expiry_names_a_failed_check)
 {
     struct http_conn *watcher = conn_told("GET /v1/watch HTTP/1.1\r\nHost: n1\r\n\r\n");
 
-    peer_visit("checked", "web", paused, PEER_DOWN_EXPIRED);
+    struct health http_check = paused;
+
+    http_check.path = span_of_text("/health");
+    peer_visit("checked", "web", http_check, PEER_DOWN_EXPIRED);
     peer_visit("silent", "web", failing_jobs, PEER_DOWN_EXPIRED);
     peer_visit("left", "web", failing, PEER_DOWN_DEREGISTERED);
     cr_assert_eq(count_of(answer_heard(watcher), "\"check_failed\":true"), 1);

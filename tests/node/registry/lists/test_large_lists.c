@@ -109,10 +109,23 @@ Test(large_lists, archetypes_and_services_report_their_limit)
 
 Test(large_lists, ice_reports_its_limit)
 {
-    peers_add(ICE_STUN_MAX, "stun", "{}");
-    cr_assert_not(is_truncated("/v1/ice"));
-    peers_add(1, "stun", "{}");
-    cr_assert(is_truncated("/v1/ice"));
+    for (uint16_t count = 1; count <= ICE_STUN_MAX + 1; count++) {
+        char id[24];
+
+        snprintf(id, sizeof id, "stun%u", count);
+        const struct gossip_registration server = {
+            .peer = {.peer_id = span_of_text(id),
+                     .address = span_of_text("192.0.2.7"),
+                     .port = count, /* the same URL would be listed only once */
+                     .archetypes = {span_of_text("stun")},
+                     .archetype_count = 1,
+                     .metadata = span_of_text("{}"),
+                     .ttl_s = 300},
+        };
+
+        stage_peer_as(stage, STAGE_OWN, &server);
+        cr_assert_eq(is_truncated("/v1/ice"), count > ICE_STUN_MAX);
+    }
 }
 
 Test(large_lists, catalogue_and_search_report_their_limits)
