@@ -2441,7 +2441,7 @@ components:
             required: [address, token, requests]
             properties:
               address: {type: string, description: The source address of the client's latest request}
-              token: {type: string, nullable: true, description: "The name of the client's access token"}
+              token: {type: string, nullable: true, description: "The name of the client's access token, or else its ID"}
               requests: {type: integer, format: int64, description: "An estimate, based on a sample of one request in 16"}
         jobs:
           type: array

@@ -4,6 +4,7 @@
 #include "node/observability/usage.h"
 
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -74,7 +75,8 @@ void usage_count(const struct api *api, const struct api_call *call)
     client->requests += REQUESTS_PER_TIMED;
     client->address = call->request->from;
     if (caller->claims != NULL)
-        memcpy(client->name, caller->claims->name, sizeof client->name);
+        snprintf(client->name, sizeof client->name, "%s",
+                 caller->claims->name[0] != '\0' ? caller->claims->name : caller->claims->id);
     else
         client->name[0] = '\0';
     pthread_mutex_unlock(&clients.lock);

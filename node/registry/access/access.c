@@ -289,7 +289,8 @@ const char *access_check(struct access *access, struct span token, uint64_t now_
     char payload[JWS_PAYLOAD_MAX_BYTES];
     size_t len;
 
-    if (!jws_read((const char *)token.data, token.len, payload, &len) ||
+    if (!jws_is_one((const char *)token.data, token.len) ||
+        !jws_read((const char *)token.data, token.len, payload, &len) ||
         !claims_read(span_of(payload, len), claims))
         return "it is malformed; create one with `aurora token new`";
     if (strcmp(claims->cluster, access->cluster) != 0)

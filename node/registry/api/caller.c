@@ -4,6 +4,7 @@
 #include "node/registry/api/caller.h"
 
 #include <assert.h>
+#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -66,6 +67,19 @@ struct span caller_bearer(const struct http_request *request)
     return span_of(text.data + prefix, text.len - prefix);
 }
 
+/* `Authorization` also carries lease tokens, which nodes and libraries make of 22 or more random
+ * letters and digits. Any other text in it is meant as an access token. Those begin with "eyJ", and
+ * end with a signature of 86 characters. */
+static bool looks_like_lease_token(struct span text)
+{
+    if (text.len < TOKEN_TEXT_BYTES - 1 || text.len > 64 || memcmp(text.data, "eyJ", 3) == 0)
+        return false;
+    for (size_t i = 0; i < text.len; i++)
+        if (!isalnum(text.data[i]) && text.data[i] != '-' && text.data[i] != '_')
+            return false;
+    return true;
+}
+
 static struct span token_shown(struct http_request *request, struct buffer *room)
 {
     struct span token = request->query.len > 0 ? token_from_query(request, room) : span_of(NULL, 0);
@@ -75,7 +89,7 @@ static struct span token_shown(struct http_request *request, struct buffer *room
     if (token.len > 0)
         return token;
     token = caller_bearer(request);
-    return jws_is_one((const char *)token.data, token.len) ? token : span_of(NULL, 0);
+    return looks_like_lease_token(token) ? span_of(NULL, 0) : token;
 }
 
 /* --- Verifying the token --- */

@@ -126,6 +126,12 @@ def test_who_is_refused_hears_why(start):
     assert words(good) is True
     wait_until(lambda: words(token) == "access token: it has expired", 5, "it ends")
     assert words("rubbish") == "access token: it is malformed; create one with `aurora token new`"
+    for text, word in [
+        ("word", "malformed"), (good[:30], "malformed"), (good[-110:], "malformed"),
+        (f'"{good}"', "malformed"), ("0123456789abcdef" * 2, "missing"),  # a lease token
+    ]:  # fmt: skip
+        headers = {"Authorization": f"Bearer {text}"}
+        assert word in requests.get(node.url("/discover"), headers=headers, timeout=5).text
     head, payload, signature = good.split(".")
     changed = base64.urlsafe_b64decode(payload + "==").replace(b'"read"', b'"send"')
     forged = base64.urlsafe_b64encode(changed).decode().rstrip("=")
