@@ -2,6 +2,7 @@
 /* cluster.js - polls the node for the state of the cluster, and other nodes for their own status */
 import { accessToken, isVisitorError } from '../pages/access.js';
 import { Differences } from './differences.js';
+import { parseExact } from '../pages/exact_json.js';
 import { heard, mayAsk } from '../pages/members.js';
 import { Warnings } from './warnings.js';
 
@@ -36,7 +37,7 @@ export async function ask(path, from = HERE, onHeaders = () => {}) {
     });
     onHeaders();
     const isJson = response.headers.get('Content-Type')?.startsWith('application/json');
-    const said = isJson ? await response.json() : await response.text();
+    const said = isJson ? parseExact(await response.text()) : await response.text();
     if (response.ok) return said;
     throw Object.assign(new Error(said.error ?? `status ${response.status}`),
                         { status: response.status, hadToken: Boolean(token), body: said });

@@ -3,7 +3,7 @@
  *
  * The part of the address behind "#" names the view, so people can send each other what they see:
  * #services/web, #peers?archetype=agent, #peers/agent-7, #nodes/blue. */
-import { accessToken, storeToken } from '../pages/access.js';
+import { takeUrlToken } from '../pages/access.js';
 import { ask, Cluster, HERE } from './cluster.js';
 import { byId, make, say } from '../pages/dom.js';
 import { chooseRange, csvOf, pointFigure, readFigure } from './figure.js';
@@ -14,8 +14,10 @@ import { headline } from './parts.js';
 import { chooseWay, peerView } from './peer.js';
 import { addressFilter, peersView } from './peers.js';
 import { phrase, shown } from './phrase.js';
+import { enterPlace, forgetTyped } from './place.js';
 import { serviceView } from './service.js';
 import { servicesView } from './service_list.js';
+import { clearTokenError, submitToken } from './token_form.js';
 import { isTokenError, pageWarning } from './verdict.js';
 import { reasonOf } from '../pages/words.js';
 import { workView } from './work.js';
@@ -81,15 +83,17 @@ function drawHead() {
 function drawnView() {
   const { view: shownView, id, query, data, error } = route;
   if (isTokenError(cluster.failure?.error)) return overview.draw(cluster);
-  if (error)
+  if (error && !data)
     return { title: 'Aurora', nodes: [headline({
       kind: 'warn', title: phrase`This page could not be loaded.`, text: [reasonOf(error)] })] };
   const isReady = cluster.status && (data || !shownView.load);
   if (!isReady) return cluster.failure ? overview.draw(cluster) : null;
   const drawn = shownView.draw(cluster, id, query, data);
-  const warning = shownView === overview ? null : pageWarning(cluster);
+  const stale = error && phrase`This page could not be updated: ${reasonOf(error)}`;
+  const warning = shownView === overview ? null : pageWarning(cluster) ?? stale;
   if (!warning) return drawn;
-  const note = make('p', { class: 'trouble', role: 'alert' }, ...shown(warning));
+  const note = make('p', { class: 'trouble', role: 'alert', 'data-key': 'trouble' },
+                    ...shown(warning));
   return { ...drawn, nodes: [note, ...drawn.nodes] };
 }
 
@@ -132,6 +136,7 @@ async function load() {
   }
   if (loaded !== route) return;
   drawView();
+  clearTimeout(loading); /* a new token may have started a second load */
   loading = setTimeout(load, LOAD_MS);
 }
 
@@ -158,8 +163,19 @@ async function importTry() {
   }
 }
 
-function showRoute() {
-  route = routeOf();
+/** @param {string} error what is wrong with the token in the URL, or an empty text */
+function showUrlTokenError(error) {
+  say(byId('url-token-error'), error && `The access token in the URL does not work. ${error}`);
+  byId('url-token-error').hidden = !error;
+}
+
+async function showRoute() {
+  showUrlTokenError('');
+  clearTokenError();
+  takeUrlToken().then((error) => error && showUrlTokenError(error));
+  if (/\/demo$/.test(location.pathname)) history.replaceState(null, '', './#try');
+  const entered = route = routeOf();
+  const settle = enterPlace();
   const wasAside = cluster.isAside;
   cluster.isAside = route.isTry;
   if (wasAside && !route.isTry) cluster.look();
@@ -171,13 +187,16 @@ function showRoute() {
   view.hidden = route.isTry;
   byId('try-view').hidden = !route.isTry;
   if (route.isTry) showTry();
-  else load().then(drawView);
+  else await load();
+  if (entered !== route) return;
+  drawView();
+  settle();
 }
 
 addEventListener('hashchange', () => {
-  showRoute();
   scrollTo(0, 0);
   byId('main').focus({ preventScroll: true });
+  showRoute();
 });
 
 /* --- What people do -------------------------------------------------------------------------- */
@@ -212,9 +231,10 @@ search.addEventListener('submit', async (event) => {
 
 addEventListener('keydown', (event) => {
   const target = /** @type {HTMLElement} */ (event.target);
-  if (event.key === '/' && !target.matches('input, textarea')) {
+  if (event.key === '/' && !target.matches('input, textarea, select')) {
     event.preventDefault();
     byId('search-text').focus();
+    byId('search-text').select();
   }
   const step = { ArrowRight: 1, ArrowLeft: -1 }[event.key];
   if (!step || !target.matches('[data-way]')) return;
@@ -251,22 +271,17 @@ view.addEventListener('click', (event) => {
   if (target.id === 'save-csv') saveCsv();
 });
 
-function useToken(input) {
-  storeToken(input.value.trim());
-  input.value = '';
-  showRoute();
-  cluster.look();
-}
-
 view.addEventListener('submit', (event) => {
   const form = /** @type {HTMLFormElement} */ (event.target);
   event.preventDefault();
   if (form.id === 'token-form') {
-    useToken(byId('token'));
+    submitToken(form).then(drawView);
     return;
   }
-  const given = [...new FormData(form)].filter(([, value]) => value !== '');
-  location.hash = `${form.dataset.to}?${new URLSearchParams(/** @type {any} */ (given))}`;
+  const given = [...new FormData(form)].map(([name, value]) => [name, String(value).trim()])
+    .filter(([, value]) => value !== '');
+  forgetTyped();
+  location.hash = `${form.dataset.to}?${new URLSearchParams(given)}`;
 });
 
 view.addEventListener('input', (event) => {
@@ -279,8 +294,10 @@ view.addEventListener('pointerout', (event) => {
   if (isIn(event.target) && !isIn(event.relatedTarget)) readFigure(-1);
 });
 
-/* Save the access token from the URL's fragment before the next line replaces the URL. */
-accessToken();
-if (/\/demo$/.test(location.pathname)) history.replaceState(null, '', './#try');
 showRoute();
 cluster.look();
+addEventListener('tokenchange', () => {
+  showUrlTokenError('');
+  load();
+  cluster.look();
+});

@@ -7,8 +7,12 @@
 /* Attributes that the user sets, such as by opening a <details> element. A redraw keeps them. */
 const CHANGED_BY_USERS = new Set(['open']);
 
-function isAlike(one, other) {
-  return one.nodeName === other.nodeName && one.dataset?.key === other.dataset?.key;
+/* Nodes with the same key stand for the same thing. A box is also known by its label and first
+ * class, so that a new box above it does not take over its elements. */
+function morphKey(node) {
+  const isBox = node.nodeName === 'SECTION' || node.nodeName === 'DIV';
+  const box = isBox ? `${node.classList[0]} ${node.getAttribute('aria-label')}` : '';
+  return `${node.nodeName} ${node.dataset?.key ?? box}`;
 }
 
 function morphAttributes(from, to) {
@@ -33,22 +37,26 @@ function morphNode(from, to) {
 /** Makes the content of `parent` look like these nodes. Keeps the elements that are the same.
  * @param {Element} parent @param {(Node|string)[]} nodes */
 export function morph(parent, nodes) {
-  let at = parent.firstChild;
-  for (const wanted of nodes) {
-    const node = typeof wanted === 'string' ? document.createTextNode(wanted) : wanted;
-    let known = at;
-    while (known && !isAlike(known, node)) known = known.nextSibling;
-    if (!known) {
-      parent.insertBefore(node, at);
-      continue;
-    }
-    if (known !== at) parent.insertBefore(known, at);
-    else at = at.nextSibling;
-    morphNode(known, node);
+  /** @type {Map<string, ChildNode[]>} */
+  const unused = new Map();
+  for (let child = parent.lastChild; child; child = child.previousSibling) {
+    const key = morphKey(child);
+    if (!unused.has(key)) unused.set(key, []);
+    unused.get(key).push(child);
   }
-  while (at) {
-    const next = at.nextSibling;
-    at.remove();
-    at = next;
+  const pairs = nodes.map((wanted) => {
+    const node = typeof wanted === 'string' ? document.createTextNode(wanted) : wanted;
+    return [unused.get(morphKey(node))?.pop() ?? node, node];
+  });
+  for (const child of [...unused.values()].flat()) child.remove();
+  /** @type {Node|null} */
+  let at = parent.firstChild;
+  for (const [child, node] of pairs) {
+    /* Moving an element takes its focus away, so the others move around it. A form's field
+     * named "contains" hides that method. */
+    if (child === at || Node.prototype.contains.call(child, document.activeElement))
+      at = child.nextSibling;
+    else parent.insertBefore(child, at);
+    if (child !== node) morphNode(child, node);
   }
 }

@@ -79,11 +79,25 @@ export function table(heads, rows, name) {
     make('tr', {}, ...cells)), make('tbody', {}, ...rows)));
 }
 
-/** Creates a field of filterForm(), with its value from the query. */
-export function textField(name, label, query, placeholder = 'any') {
-  return make('label', { class: 'field' }, make('span', {}, label),
-              make('input', { name, value: query.get(name), placeholder, autocomplete: 'off',
-                              spellcheck: 'false' }));
+/** Creates a labelled input, followed by its error if it has one.
+ * @param {string} label @param {Record<string, string>} attributes with an `id`
+ * @param {Phrase|string} [error] @returns {Element[]} */
+export function inputField(label, attributes, error) {
+  const id = `${attributes.id}-error`;
+  const input = make('input', {
+    ...attributes, autocomplete: 'off', autocapitalize: 'none', spellcheck: 'false',
+    ...(error ? { 'aria-invalid': 'true', 'aria-describedby': id } : {}) });
+  return [make('label', { class: 'field' }, make('span', {}, label), input),
+          ...(error ? [make('p', { class: 'wrong', id, role: 'alert' }, ...shown([error].flat()))]
+            : [])];
+}
+
+/** Creates a field of filterForm(), with its value from the query.
+ * @param {string} name @param {string} label @param {URLSearchParams} query
+ * @param {Phrase|string} [error] */
+export function textField(name, label, query, error, placeholder = 'any') {
+  return inputField(label, { id: `filter-${name}`, name, value: query.get(name), placeholder },
+                    error);
 }
 
 /** Like textField(), for one of several choices. @param {string[]} choices */
@@ -98,8 +112,27 @@ export function choiceField(name, label, query, choices) {
 export function filterForm(to, query, ...fields) {
   /* morph() leaves the user's input in existing fields. Using the query as `data-key` makes it
    * replace the form when the query changes, so that the fields show the new values. */
-  return make('form', { class: 'filter', 'data-to': to, 'data-key': `${to}?${query}` }, ...fields,
-              make('button', {}, 'Filter'));
+  return make('form', { class: 'filter', 'data-to': to, 'data-key': `${to}?${query}` },
+              ...fields.flat(), make('button', {}, 'Filter'));
+}
+
+/** Creates the links between the pages of a list. The node's cursors lead only forwards, so the
+ * query keeps those of all earlier pages, and the last one selects the page.
+ * @param {string} to the view @param {URLSearchParams} query
+ * @param {string|null} next the cursor of the next page @returns {Element} */
+export function pageLinks(to, query, next) {
+  const trail = query.getAll('cursor');
+  /** @type {(text: string, cursors: string[]) => Element} */
+  const link = (text, cursors) => {
+    const target = new URLSearchParams([...[...query].filter(([name]) => name !== 'cursor'),
+                                        ...cursors.map((cursor) => ['cursor', cursor])]);
+    return make('a', { href: `#${to}?${target}`.replace(/\?$/, ''), 'data-key': text }, text);
+  };
+  return make('p', { class: 'pages' },
+              ...(trail.length ? [link('First page', []), link('Previous page', trail.slice(0, -1))]
+                : []),
+              ...(trail.length || next ? [muted(`Page ${trail.length + 1}`)] : []),
+              ...(next ? [link('Next page', [...trail, next])] : []));
 }
 
 /** @param {{time: string, title: Phrase, text?: Phrase, kind?: string}[]} events newest first */

@@ -4,6 +4,7 @@ import { actionsCard, peerActions } from './actions.js';
 import { ask, orNull } from './cluster.js';
 import { commandFor, quoted } from './commands.js';
 import { make } from '../pages/dom.js';
+import { printExact } from '../pages/exact_json.js';
 import { told } from './happened.js';
 import { card, command, eventList, facts, headline, muted } from './parts.js';
 import { addressOf, archetypeLinks, peerState } from './peers.js';
@@ -105,13 +106,11 @@ function againBox(url) {
 /* --- What it registered ---------------------------------------------------------------------- */
 
 function recordCard(record, isHere) {
-  const { archetypes, metadata, ttl_seconds: ttl, has_token: hasToken } = record;
+  const { archetypes, ttl_seconds: ttl, has_token: hasToken } = record;
   const note = record.reputation_hint?.note; /* missing if the peer has had no jobs */
   return card(isHere ? 'Registration' : 'Last registration', [], facts([
     ['Address', [make('code', {}, addressOf(record))]],
     ['Archetypes', archetypes.length ? archetypeLinks(archetypes) : [muted('none')]],
-    .../** @type {[string, any[]][]} */ (Object.entries(metadata).map(([key, value]) => [
-      key, [make('code', { class: 'id' }, JSON.stringify(value))]])),
     .../** @type {[string, any[]][]} */ (note ? [['Reputation', [sentence(note)]]] : []),
     .../** @type {[string, any[]][]} */ (isHere ? [['Health check', [
       record.check ? make('code', {}, record.check) : muted('none')]]] : []),
@@ -120,7 +119,15 @@ function recordCard(record, isHere) {
       : `${record.permanent ? 'Permanent' : duration(ttl)}${
         hasToken ? ', protected by a token' : ''}`]],
   ]), make('details', {}, make('summary', {}, 'Full record as JSON'),
-           make('pre', { tabindex: '0' }, JSON.stringify(record, null, 2))));
+           make('pre', { tabindex: '0' }, printExact(record, 2))));
+}
+
+/** @param {{metadata: object}} record @returns {Element[]} none if there is no metadata */
+function metadataCards({ metadata }) {
+  /** @type {[string, Element[]][]} */
+  const rows = Object.entries(metadata).map(([key, value]) => [
+    key, [make('code', { class: 'id' }, printExact(value))]]);
+  return rows.length ? [card('Metadata', [], facts(rows))] : [];
 }
 
 function historyCard(events) {
@@ -162,7 +169,8 @@ export const peerView = {
                  make('div', { class: 'todos' }, ...repair, findBox(id, url, false)));
     const stays = staysOf(events);
     const registered = record ?? last;
-    const cards = [...(registered ? [recordCard(registered, Boolean(record))] : []),
+    const cards = [...(registered ? [recordCard(registered, Boolean(record)),
+                                     ...metadataCards(registered)] : []),
                    ...(record ? [actionsCard(peerActions(url, record))] : [])];
     return { title: id, nodes: [crumbs, said,
       ...(stays.length ? [staysCard(stays, record ? peerState(record) : [])] : []),

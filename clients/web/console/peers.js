@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 /* peers.js - the view "Peers": a paginated list */
-import { ask } from './cluster.js';
+import { ask, askServices } from './cluster.js';
 import { make } from '../pages/dom.js';
-import { card, choiceField, filterForm, muted, table, textField } from './parts.js';
-import { nameOf, nodeName, peerName, serviceName, shown } from './phrase.js';
+import { card, choiceField, filterForm, muted, pageLinks, table, textField } from './parts.js';
+import { nameOf, nodeName, peerName, phrase, serviceName, shown } from './phrase.js';
 import { count, sentence } from '../pages/words.js';
 
 const PAGE_PEERS = 50;
+const LIST_PEERS_MAX = 10000; /* the highest `limit` of GET /v1/peers */
 
 /** Returns links to the page of each of these services. */
 export function archetypeLinks(archetypes) {
@@ -69,46 +70,95 @@ const STATES = {
   orphaned: [['status', 'orphaned']],
 };
 
-function peerFilter(query) {
-  return filterForm('peers', query, textField('contains', 'Keywords or part of an ID', query),
-                    textField('archetype', 'Archetype', query),
-                    textField('address', 'Address or port', query, 'such as 10.0.0.5:80'),
-                    textField('home', 'Node', query),
-                    choiceField('state', 'State', query, Object.keys(STATES)));
+/** @typedef {Record<string, import('./phrase.js').Phrase|string>} FilterErrors by field */
+
+/** @param {URLSearchParams} query @param {FilterErrors} errors */
+function peerFilter(query, errors) {
+  return filterForm(
+    'peers', query, textField('contains', 'Keywords or part of an ID', query, errors.contains),
+    textField('archetype', 'Archetype', query, errors.archetype),
+    textField('address', 'Address or port', query, errors.address, 'such as 10.0.0.5:80'),
+    textField('home', 'Node', query, errors.home),
+    choiceField('state', 'State', query, Object.keys(STATES)));
 }
 
-function pageLink(text, query, cursor) {
-  const next = new URLSearchParams(query);
-  if (cursor) next.set('cursor', cursor);
-  else next.delete('cursor');
-  return make('a', { href: `#peers?${next}` }, text);
+/** Returns the filter as parameters of GET /v1/peers. @param {URLSearchParams} query */
+function peerParameters(query) {
+  const asked = new URLSearchParams(query);
+  for (const name of ['contains', 'state', 'address', 'cursor']) asked.delete(name);
+  for (const [name, value] of Object.entries(addressFilter(query.get('address')?.trim() ?? '')))
+    if (value) asked.set(name, value);
+  if (Object.hasOwn(STATES, query.get('state')))
+    for (const [name, value] of STATES[query.get('state')]) asked.append(name, value);
+  for (const word of query.get('contains')?.split(/\s+/) ?? []) asked.append('contains', word);
+  return new URLSearchParams([...asked].filter(([, value]) => value));
+}
+
+/** Assigns the node's refusal to the field that it names, or else to the longest one.
+ * @param {string} message @param {URLSearchParams} query @returns {FilterErrors} */
+function filterErrors(message, query) {
+  const [, name, reason] = /^(\w+): (.*)/.exec(message) ?? [];
+  if (name === 'port') return { address: `The port ${reason}.` };
+  if (name === 'contains') return { contains: sentence(reason.replace('values', 'keywords')) };
+  const fields = ['contains', 'archetype', 'address', 'home'];
+  if (fields.includes(name)) return { [name]: sentence(reason) };
+  const size = (field) => query.get(field)?.length ?? 0;
+  return { [fields.sort((a, b) => size(b) - size(a))[0]]: sentence(message) };
+}
+
+/** Suggests the archetype or node whose name differs from the filter's only in case.
+ * @param {URLSearchParams} query @param {import('./cluster.js').Cluster} cluster
+ * @returns {Promise<FilterErrors>} */
+async function caseHints(query, cluster) {
+  const known = { home: cluster.members,
+                  archetype: query.get('archetype') ? (await askServices()).services : [] };
+  return Object.fromEntries(Object.entries(known).flatMap(([field, list]) => {
+    const typed = query.get(field) ?? '';
+    const alike = list.map(({ name }) => name)
+      .filter((name) => name.toLowerCase() === typed.toLowerCase());
+    if (alike.length === 0 || alike.includes(typed)) return [];
+    const fixed = new URLSearchParams(query);
+    fixed.set(field, alike[0]);
+    return [[field, phrase`Names are case-sensitive. Did you mean ${
+      nameOf(alike[0], `#peers?${fixed}`)}?`]];
+  }));
+}
+
+/** Loads the page that the last cursor selects. The node reports no total for a filter, so a later
+ * page counts the peers from the start of the list: to its end only if that is the last page.
+ * @param {URLSearchParams} asked @param {string[]} trail the cursors of all pages up to this one */
+async function askPeerPage(asked, trail) {
+  const list = (limit, cursor = '') => ask(`v1/peers?${new URLSearchParams([
+    ...asked, ['limit', String(limit)], ...(cursor ? [['cursor', cursor]] : [])])}`);
+  const page = await list(PAGE_PEERS, trail.at(-1));
+  if (String(asked) === '') return page;
+  const reach = page.cursor ? (trail.length + 1) * PAGE_PEERS : Infinity;
+  const { peers, cursor } = trail.length ? await list(Math.min(reach, LIST_PEERS_MAX)) : page;
+  return { ...page, total: `${cursor ? 'more than ' : ''}${count(peers.length, 'peer')}` };
 }
 
 export const peersView = {
-  async load(_, query) {
-    const asked = new URLSearchParams(query);
-    asked.delete('contains');
-    asked.delete('state');
-    asked.delete('address');
-    for (const [name, value] of Object.entries(addressFilter(query.get('address')?.trim() ?? '')))
-      if (value) asked.set(name, value);
-    for (const [name, value] of STATES[query.get('state')] ?? []) asked.append(name, value);
-    for (const word of query.get('contains')?.split(/\s+/) ?? []) asked.append('contains', word);
-    asked.set('limit', String(PAGE_PEERS));
-    return ask(`v1/peers?${asked}`);
+  async load(_, query, cluster) {
+    try {
+      const page = await askPeerPage(peerParameters(query), query.getAll('cursor'));
+      return { ...page, errors: page.peers.length ? {} : await caseHints(query, cluster) };
+    } catch (error) {
+      const isOfField = [400, 414, 431].includes(error.status)
+        && !/^cursor:|unknown query parameter/.test(error.message);
+      if (!isOfField) throw error;
+      return { errors: filterErrors(error.message, query) };
+    }
   },
 
-  draw(cluster, _, query, { peers, cursor }) {
-    const links = [...(query.get('cursor') ? [pageLink('First page', query, null)] : []),
-                   ...(cursor ? [pageLink('Next page', query, cursor)] : [])];
-    const isAll = !['archetype', 'address', 'port', 'contains', 'home', 'state']
-      .some((name) => query.get(name));
-    const total = isAll && cluster.status ? count(cluster.status.peers, 'peer')
-      : `${cursor ? 'more than ' : ''}${count(peers.length, 'peer')}`;
-    const nobody = isAll ? 'No peers are registered yet.' : 'No peers match this filter.';
+  draw(cluster, _, query, { peers, cursor, total, errors }) {
+    const nodes = [make('h1', { class: 'plain' }, 'Peers'), peerFilter(query, errors)];
+    if (!peers) return { title: 'Peers', nodes };
+    const nobody = query.has('cursor') ? 'There are no further peers.'
+      : total ? 'No peers match this filter.' : 'No peers are registered yet.';
     const rows = peers.length === 0 ? make('p', { class: 'empty' }, nobody)
       : table(['Peer', 'Archetypes', 'Node', 'State', 'Address', 'Reason'], peers.map(peerRow));
-    return { title: 'Peers', nodes: [make('h1', { class: 'plain' }, 'Peers'), peerFilter(query),
-      card('Registered peers', [muted(total)], rows, make('p', { class: 'pages' }, ...links))] };
+    return { title: 'Peers', nodes: [...nodes,
+      card('Registered peers', [muted(total ?? count(cluster.status.peers, 'peer'))], rows,
+           pageLinks('peers', query, cursor))] };
   },
 };

@@ -3,7 +3,7 @@
 import { ask, askMore } from './cluster.js';
 import { make } from '../pages/dom.js';
 import { mayAsk } from '../pages/members.js';
-import { card, muted, table } from './parts.js';
+import { card, muted, pageLinks, table } from './parts.js';
 import { archetypeLinks } from './peers.js';
 import { nameOf, nodeName, peerName, shown } from './phrase.js';
 import { tokenForm } from './token_form.js';
@@ -49,7 +49,7 @@ function countedRow({ id, name, metrics }, columns) {
 
 /* Returns each node's last job on the previous page, by the node's id. */
 function cursorsOf(query) {
-  return new Map(query.getAll('after').map((one) => one.split('.')));
+  return new Map(query.getAll('cursor').at(-1)?.split(' ').map((one) => one.split('.')));
 }
 
 /* Returns a node's usage data and its oldest waiting jobs, or null if it refuses. */
@@ -97,15 +97,12 @@ function waitingCard(nodes, query) {
   const jobs = joined(nodes, 'waiting', (a, b) => (a.since < b.since ? -1 : 1));
   const count = nodes.reduce((sum, { usage }) => sum + (usage?.count ?? 0), 0);
   const cursors = cursorsOf(query);
-  const isFirst = cursors.size === 0;
+  
   for (const { id, job } of jobs) cursors.set(id, job);
-  const next = new URLSearchParams([...cursors].map((one) => ['after', one.join('.')]));
-  const hasMore = count > jobs.length;
-  const links = [...(isFirst ? [] : [make('a', { href: '#work' }, 'First page')]),
-                 ...(hasMore ? [make('a', { href: `#work?${next}` }, 'Next page')] : [])];
+  const next = count > jobs.length ? [...cursors].map((one) => one.join('.')).join(' ') : null;
   return card('Waiting jobs', [muted('not yet assigned to a worker, oldest first')],
               jobs.length ? table(['Caller', 'Target', 'Since', 'Node'], jobs.map(waitingRow))
-                : muted('None.'), make('p', { class: 'pages' }, ...links));
+                : muted('None.'), pageLinks('work', query, next));
 }
 
 function messagesRow({ to, waiting, oldest, name }) {
@@ -132,7 +129,7 @@ function usageCards(cluster, nodes, query) {
       'With an admin token, this view also shows waiting jobs, recent jobs, queued messages and ',
       'the busiest clients. Create a token with ', make('code', {}, 'aurora token new --can admin'),
       ', and enter it here. If the cluster has no key file, open the console on a node’s own ',
-      'machine instead.'), tokenForm())];
+      'machine instead.'), tokenForm('admin'))];
   const jobs = joined(nodes, 'jobs', (a, b) => (a.time < b.time ? 1 : -1));
   const messages = joined(nodes, 'messages', (a, b) => b.waiting - a.waiting);
   const tableOr = (nothing, heads, rows) => (rows.length ? table(heads, rows) : muted(nothing));

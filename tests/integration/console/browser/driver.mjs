@@ -12,13 +12,14 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { Visit } from './visit.mjs';
 import * as consoles from './console.mjs';
+import * as forms from './forms.mjs';
 import * as live from './live.mjs';
 import * as pages from './scenarios.mjs';
 import * as services from './services.mjs';
 import * as site from './site.mjs';
 import * as visitors from './visitors.mjs';
 
-const scenarios = { ...pages, ...consoles, ...live, ...services, ...site, ...visitors };
+const scenarios = { ...forms, ...pages, ...consoles, ...live, ...services, ...site, ...visitors };
 const [folder, executablePath] = process.argv.slice(2);
 const require = createRequire(join(folder, 'here.js'));
 const { chromium } = require('playwright-core');

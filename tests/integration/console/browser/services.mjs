@@ -209,9 +209,7 @@ export async function a_token_can_be_entered(visit) {
   await titled(page, 'This node requires an access token.');
   await suitsEverybody(visit, page);
   await enter('“curly”');
-  assert.equal(await page.locator('#token:invalid').count(), 1);
-  await enter('wrong');
-  await titled(page, 'This node has refused the access token.');
+  await page.getByText('This is not a token').waitFor();
   await enter(tokens.register);
   await page.getByText('needs the `read` permission').waitFor();
   await enter(` ${tokens.read} `);

@@ -76,5 +76,7 @@ export async function the_demo_makes_no_refused_request(visit) {
   await operator.page.getByRole('heading', { name: 'Live peer list' }).waitFor();
   await operator.page.goto(url);
   await operator.page.getByText('viewed from n0').waitFor();
-  assert.equal(await operator.page.locator('link[rel=preload]').count(), 2);
+  assert.equal(await operator.page.locator('link[rel=preload]').count(), 0);
+  await one.page.goto(url);
+  assert.equal(await one.page.locator('link[rel=preload]').count(), 2);
 }
