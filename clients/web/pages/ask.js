@@ -1,16 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 /* ask.js - the form that sends a job to any peer with the archetypes named under "Discover" */
-import { byId, say } from './dom.js';
-import { listOf, reasonOf } from './words.js';
+import { byId, runExclusively, say } from './dom.js';
+import { FormError, explain } from './form_error.js';
+import { listOf} from './words.js';
 
 /* Shorter than the client's default, so that users do not wait too long for an error. */
 const TIMEOUT_MS = 10000;
 
-/** Parses the user's input as JSON, or returns it as a string if it is not valid JSON.
+/** Parses the user's input as JSON, or returns it as a string if it is not valid JSON, or has
+ * an integer that parsing would round.
  * @param {string} text */
 function jobOf(text) {
   try {
-    return JSON.parse(text);
+    let isExact = true;
+    const job = JSON.parse(text, (_, value) => {
+      isExact &&= !Number.isInteger(value) || Number.isSafeInteger(value);
+      return value;
+    });
+    return isExact ? job : text;
   } catch {
     return text;
   }
@@ -19,26 +26,29 @@ function jobOf(text) {
 export class Ask {
   #session;
   #log;
+  #error;
 
   /** @param {import('./session.js').Session} session @param {import('./log.js').Log} log */
   constructor(session, log) {
     this.#session = session;
     this.#log = log;
+    this.#error = new FormError('ask-wrong', session);
     byId('ask').addEventListener('submit', (event) => {
       event.preventDefault();
-      this.ask();
+      runExclusively(byId('ask-send'), () => this.ask());
     });
   }
 
   async ask() {
     const archetypes = listOf(byId('find-archetypes').value);
     const kind = archetypes.join(' and ');
+    this.#error.clear();
     if (archetypes.length === 0) {
-      this.#show('Enter an archetype above to choose who receives the job.', 'bad');
-      byId('find-archetypes').focus();
+      this.#show('');
+      this.#error.show('Enter an archetype to choose who receives the job.',
+                       { field: 'find-archetypes' });
       return;
     }
-    byId('ask-send').disabled = true;
     this.#show(`Sending the job to an available ${kind} worker…`);
     try {
       const job = jobOf(byId('ask-text').value);
@@ -46,15 +56,16 @@ export class Ask {
       this.#show(typeof answer === 'string' ? answer : JSON.stringify(answer), 'good');
       this.#log.add(`received a response from ${kind}`, 'good');
     } catch (error) {
-      this.#show(error.code === 'nobody' ? `No ${kind} worker is running. Start one with: ` +
-        `aurora serve --archetype ${archetypes[0]} -- tr a-z A-Z` : reasonOf(error), 'bad');
+      this.#show('');
+      if (error.code !== 'nobody') this.#error.show(explain(error), { error });
+      else this.#error.show(`No ${kind} worker is running. Start one with: ` +
+        `aurora serve --archetype ${archetypes[0]} -- tr a-z A-Z`);
     }
-    byId('ask-send').disabled = false;
   }
 
   #show(text, kind = '') {
     say(byId('ask-answer'), text);
     byId('ask-answer').className = `answer ${kind}`;
-    byId('ask-answer').hidden = false;
+    byId('ask-answer').hidden = text === '' && kind === '';
   }
 }

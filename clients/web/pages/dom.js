@@ -44,6 +44,20 @@ export function set(element, name, value) {
   if (element.getAttribute(name) !== String(value)) element.setAttribute(name, value);
 }
 
+/** Marks a button as unavailable. Unlike `disabled`, this keeps the focus on it, so its listener
+ * must ignore clicks. @param {Element} button @param {boolean} isInactive */
+export function setInactive(button, isInactive) {
+  set(button, 'aria-disabled', isInactive);
+}
+
+/** Runs a button's action, and ignores further clicks until it ends.
+ * @param {Element} button @param {() => Promise<void>} action */
+export async function runExclusively(button, action) {
+  if (button.getAttribute('aria-disabled') === 'true') return;
+  setInactive(button, true);
+  await action().finally(() => setInactive(button, false));
+}
+
 /** Creates a one-line text that is truncated if necessary. Its tooltip shows the whole text. */
 export function clipped(text, ...classes) {
   return make('span', { class: ['clip', ...classes].join(' '), title: text }, text);
@@ -69,6 +83,7 @@ export function reconcile(parent, items, keyOf, create, update) {
   const known = new Map(Array.from(parent.children, (child) => [child.dataset.key, child]));
   const wanted = new Set(items.map((item) => String(keyOf(item))));
   for (const [key, child] of known) if (!wanted.has(key)) child.remove();
+  const focused = /** @type {HTMLElement} */ (document.activeElement);
   let at = parent.firstElementChild;
   for (const item of items) {
     const key = String(keyOf(item));
@@ -78,4 +93,6 @@ export function reconcile(parent, items, keyOf, create, update) {
     if (child === at) at = at.nextElementSibling;
     else parent.insertBefore(child, at);
   }
+  /* Moving an element takes its focus away. */
+  if (focused !== document.activeElement) focused?.focus({ preventScroll: true });
 }

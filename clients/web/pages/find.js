@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 /* find.js - the form that searches for peers by archetype */
-import { byId, make, reconcile, say } from './dom.js';
+import { byId, make, reconcile, runExclusively, say } from './dom.js';
+import { FormError, explain, explainField } from './form_error.js';
 import { showPeers } from './peer_list.js';
-import { count, listOf, reasonOf } from './words.js';
+import { count, listOf} from './words.js';
 
 export class Find {
   #session;
   #log;
   #me;
+  #error;
 
   /** @param {() => string|null} me returns the id of this page's peer, to exclude it from the
    * results */
@@ -15,25 +17,26 @@ export class Find {
     this.#session = session;
     this.#log = log;
     this.#me = me;
+    this.#error = new FormError('find-wrong', session);
     byId('find').addEventListener('submit', (event) => {
       event.preventDefault();
-      this.discover();
+      runExclusively(byId('discover'), () => this.discover());
     });
   }
 
   async discover() {
     const archetypes = listOf(byId('find-archetypes').value);
     const me = byId('find-others').checked ? this.#me() : null;
-    byId('discover').disabled = true;
-    byId('find-wrong').hidden = true;
+    this.#error.clear();
     try {
       const peers = await this.#session.client.discover({ archetypes, exclude: me ? [me] : [] });
       this.#show(peers, archetypes);
     } catch (error) {
-      say(byId('find-wrong'), reasonOf(error));
-      byId('find-wrong').hidden = false;
+      byId('found').hidden = byId('found-empty').hidden = true;
+      say(byId('find-count'), '');
+      if (error.code !== 'invalid') this.#error.show(explain(error), { error });
+      else this.#error.show(explainField(error, 'The archetypes'), { field: 'find-archetypes' });
     }
-    byId('discover').disabled = false;
   }
 
   #show(peers, archetypes) {

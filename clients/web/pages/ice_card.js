@@ -2,7 +2,7 @@
 /* ice_card.js - runs the test of STUN and relays, and shows its results */
 import { byId, make, say } from './dom.js';
 import { probeServers } from './ice_probe.js';
-import { reasonOf } from './words.js';
+import { explain } from './form_error.js';
 
 const CLASSES = { ok: 'is-good', failed: 'is-bad', skipped: 'is-warn' };
 
@@ -12,7 +12,7 @@ async function showProbe({ name, result }) {
   const detail = make('span', { class: 'note' });
   byId('ice-results').append(make('li', {}, label, make('b', {}, name), detail));
   const { state, text } = await result.catch(
-    (error) => ({ state: /** @type {const} */ ('failed'), text: reasonOf(error) }));
+    (error) => ({ state: /** @type {const} */ ('failed'), text: explain(error) }));
   label.classList.add(CLASSES[state]);
   say(label, state);
   say(detail, text);
@@ -22,7 +22,7 @@ async function showProbe({ name, result }) {
 /** @param {{get: (path: string) => Promise<any>}} client */
 export async function testIceServers(client) {
   const summary = byId('ice-summary');
-  byId('ice-test').disabled = true;
+  
   byId('ice-results').replaceChildren();
   say(summary, 'Testing. This takes up to half a minute.');
   try {
@@ -37,7 +37,7 @@ export async function testIceServers(client) {
       missing && `The node lists no ${missing} server${reason ? `: ${reason}` : ''}.`,
     ].filter(Boolean).join(' '));
   } catch (error) {
-    say(summary, reasonOf(error));
+    say(summary, explain(error));
   }
-  byId('ice-test').disabled = false;
+  
 }

@@ -3,9 +3,20 @@
 import { make } from './dom.js';
 import { clock, count } from './words.js';
 
-const LINES_MAX = 200;
+export const LINES_MAX = 200;
 const BURST_LINES = 12; /* maximum number of lines per second; further events are only counted */
 const BOTTOM_PX = 30;
+
+/** @param {string} text @param {string} kind @returns {HTMLElement} */
+export function lineOf(text, kind) {
+  return make('div', { class: kind && `is-${kind}` },
+              make('time', {}, clock()), make('span', {}, text));
+}
+
+/** Returns true unless the user has scrolled back. @param {Element} list */
+export function isAtEnd({ scrollHeight, scrollTop, clientHeight }) {
+  return scrollHeight - scrollTop - clientHeight < BOTTOM_PX;
+}
 
 export class Log {
   #list;
@@ -20,8 +31,8 @@ export class Log {
   #isInView = false;
   #isAtEnd = true;
 
-  /** @param {HTMLElement} list @param {() => void} [onAdd] must lead to a call of flush() */
-  constructor(list, onAdd = () => this.flush()) {
+  /** @param {HTMLElement} list @param {() => void} onAdd must lead to a call of flush() */
+  constructor(list, onAdd) {
     this.#list = list;
     this.#onAdd = onAdd;
     new IntersectionObserver((entries) => {
@@ -33,8 +44,7 @@ export class Log {
   /** @param {string} text @param {'good'|'warn'|'bad'|''} [kind] */
   add(text, kind = '') {
     if (this.#isTooMuch()) return;
-    this.#waiting.push(make('div', { class: kind && `is-${kind}` },
-                            make('time', {}, clock()), make('span', {}, text)));
+    this.#waiting.push(lineOf(text, kind));
     if (this.#waiting.length > LINES_MAX) this.#waiting.shift();
     this.#onAdd();
   }
@@ -42,10 +52,7 @@ export class Log {
   /** Shows the new lines. The page calls this when it draws anyway, which saves a repaint. */
   flush() {
     if (this.#waiting.length === 0) return;
-    if (this.#isInView) {
-      const { scrollHeight, scrollTop, clientHeight } = this.#list;
-      this.#isAtEnd = scrollHeight - scrollTop - clientHeight < BOTTOM_PX;
-    }
+    if (this.#isInView) this.#isAtEnd = isAtEnd(this.#list);
     this.#list.append(...this.#waiting.splice(0));
     while (this.#list.childElementCount > LINES_MAX) this.#list.firstElementChild.remove();
     this.#followEnd();

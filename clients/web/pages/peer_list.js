@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* peer_list.js - a list of peers: id, node that registered the peer, archetypes, address */
-import { clipped, make, put, reconcile, say } from './dom.js';
+import { byId, clipped, make, put, reconcile, say } from './dom.js';
 import { count, hueOf, sentence } from './words.js';
 
 const ROWS_MAX = 100;
@@ -28,8 +28,9 @@ function updateRow(row, peer, me) {
   const isOrphaned = peer.status === 'orphaned';
   put(who, peer.peer_id);
   who.dataset.peer = peer.peer_id;
-  who.setAttribute('aria-label', `Chat with ${peer.peer_id}`);
-  who.disabled = peer.peer_id === me;
+  const hasChat = !byId('talk').hidden; /* it needs the node's add-on for messages */
+  who.setAttribute('aria-label', hasChat ? `Chat with ${peer.peer_id}` : peer.peer_id);
+  who.disabled = peer.peer_id === me || !hasChat;
   const health = peer.maintenance ? 'in maintenance '
     : peer.health === 'unhealthy' ? 'unhealthy ' : '';
   put(home, peer.home === undefined ? ''

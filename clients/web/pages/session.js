@@ -8,8 +8,8 @@ import { Emitter } from '../src/base/events.js';
 import { ENDPOINTS_MAX } from '../src/transport/nodes.js';
 import { endpointOf } from '../src/transport/request.js';
 import { accessToken } from './access.js';
+import { explain } from './form_error.js';
 import { heard, mayAsk } from './members.js';
-import { reasonOf } from './words.js';
 
 const ASK_MS = 3000;
 const ASK_MAX_MS = 30000; /* maximum retry delay */
@@ -36,7 +36,7 @@ function reportsVisitor(client) {
 /**
  * A page's connection to the cluster. Events: `change` (redraw the page), `peer` ({type:
  * up|update|down, ...}), `talks` (connected to another node), `endpoints` (the list of endpoints
- * has changed), `trouble` ({text} or null).
+ * has changed), `trouble` (that field has changed), `recovered` (a node responds again).
  */
 export class Session extends Emitter {
   peers = new Map();
@@ -51,7 +51,10 @@ export class Session extends Emitter {
   isCrowded = false;
   /** True with a public token. `peers` is then a sample, and there is no `status` or `members`. */
   isVisitor = false;
-  #given = [];
+  /** Why the page has no working connection, or an empty text. */
+  trouble = '';
+  /** The endpoints that the user has entered. */
+  given = [];
   #learns = true;
   #timer = null;
   #askedAt = 0;
@@ -75,13 +78,15 @@ export class Session extends Emitter {
   connect(endpoints, learns) {
     const given = [...new Set(endpoints.map(endpointOf))];
     const client = new DiscoveryClient({ endpoints: given, apiKey: accessToken() });
-    this.#given = given;
+    this.given = given;
     this.#learns = learns;
     this.peers = new Map();
     this.members = [];
     this.status = null;
     this.node = null;
     this.isVisitor = this.isCrowded = false;
+    this.#failures = 0;
+    this.#report('');
     this.#use(client);
   }
 
@@ -97,6 +102,14 @@ export class Session extends Emitter {
     this.ask();
   }
 
+  /** @param {string} trouble */
+  #report(trouble) {
+    if (trouble === this.trouble) return;
+    this.trouble = trouble;
+    this.emit('trouble', {});
+    if (!trouble) this.emit('recovered', {});
+  }
+
   close() {
     clearTimeout(this.#timer);
     this.#dueAt = 0;
@@ -110,7 +123,7 @@ export class Session extends Emitter {
     watch.on('state', (event) => isOurs() && this.#stateChanged(event));
     watch.on('snapshot', (event) => isOurs() && this.#talksTo(event.node));
     watch.on('resumed', (event) => isOurs() && this.#talksTo(event.node));
-    watch.on('error', ({ error }) => isOurs() && this.emit('trouble', { text: reasonOf(error) }));
+    watch.on('error', ({ error }) => isOurs() && this.#report(explain(error)));
     for (const type of ['up', 'update', 'down'])
       watch.on(type, (event) => isOurs() && this.#peerChanged(type, event));
   }
@@ -126,12 +139,12 @@ export class Session extends Emitter {
   #streamBroke(error) {
     if (this.#failures > 0) return;
     const others = this.endpoints.length > 1 ? 'Trying the other nodes.' : 'Retrying.';
-    this.emit('trouble', { text: `${reasonOf(error)} ${others}` });
+    this.#report(`${explain(error)} ${others}`);
     this.askSoon();
   }
 
   #stateChanged({ state, error }) {
-    if (state === 'live') this.emit('trouble', null);
+    if (state === 'live') this.#report('');
     else if (error) this.#streamBroke(error);
     this.emit('change', {});
   }
@@ -229,13 +242,13 @@ export class Session extends Emitter {
         await this.#pollSample(client, turn);
       else await this.#pollCluster(client, turn);
       if (turn !== this.#turn) return;
-      if (this.isLive) this.emit('trouble', null);
+      if (this.isLive) this.#report('');
     } catch (error) {
       if (turn !== this.#turn || error.code === 'aborted') return;
       this.#failures++;
       const { length } = this.endpoints;
-      const what = length > 1 ? `None of the ${length} nodes is responding.` : reasonOf(error);
-      this.emit('trouble', { text: `${what} Retrying.` });
+      const what = length > 1 ? `None of the ${length} nodes is responding.` : explain(error);
+      this.#report(`${what} Retrying.`);
     }
     this.emit('change', {});
     if (!document.hidden) this.#askIn(this.#pauseMs());
@@ -253,7 +266,7 @@ export class Session extends Emitter {
     if (!this.#learns) return false;
     const told = this.members.filter(({ state, http }) => state === 'alive' && mayAsk(http))
       .map(({ http }) => endpointOf(http));
-    const known = new Set([...this.#given, ...this.endpoints]);
+    const known = new Set([...this.given, ...this.endpoints]);
     const all = [...new Set([...known, ...told])].slice(0, ENDPOINTS_MAX);
     if (all.length === known.size) return false;
     const client = new DiscoveryClient({ endpoints: all, apiKey: accessToken() });

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 /* try.js - connects the parts of the console's view "Try it". Loaded when the user opens the
  * view. */
-import { accessToken } from './access.js';
 import { Ask } from './ask.js';
-import { byId, say } from './dom.js';
+import { byId, runExclusively, say } from './dom.js';
 import { Find } from './find.js';
+import { FormError, explainField } from './form_error.js';
 import { testIceServers } from './ice_card.js';
 import { Legend, tally } from './legend.js';
 import { Log } from './log.js';
@@ -13,7 +13,7 @@ import { Picture } from './picture.js';
 import { Redraw } from './redraw.js';
 import { Session } from './session.js';
 import { Talk } from './talk.js';
-import { count, listOf, reasonOf, wentBecause } from './words.js';
+import { count, listOf, wentBecause } from './words.js';
 import { You } from './you.js';
 
 const session = new Session();
@@ -21,8 +21,8 @@ const log = new Log(byId('log'), () => redraw.soon());
 const picture = new Picture(byId('picture'));
 const redraw = new Redraw(draw);
 const legend = new Legend(byId('legend'), () => redraw.now());
-const you = new You(session, log, () => redraw.now());
-const talk = new Talk(you, () => redraw.now());
+const you = new You(session, log);
+const talk = new Talk(session, you, () => redraw.soon());
 const find = new Find(session, log, () => you.peerId);
 new Ask(session, log);
 
@@ -53,7 +53,7 @@ function draw() {
   if (!session.isVisitor) picture.show({
     isBusy: drawn.isBusy, members: session.members, peers, counts: homeCounts(), me: you.peerId,
     talksTo: session.isLive ? session.node : null,
-    talksWith: talk.isConnected ? talk.peerId : null,
+    talksWith: talk.peerId,
     isDimmed: legend.isFiltering ? (peer) => !legend.matches(peer) : undefined,
   });
   log.flush();
@@ -115,7 +115,7 @@ function drawConnection() {
   const kind = !session.isLive ? 'is-bad' : isConverged ? 'is-good' : 'is-warn';
   byId('connection').className = `pill ${kind}`;
   byId('connection').title = session.endpoint ?? '';
-  say(byId('where-now'), session.endpoint ?? '');
+  say(byId('where-now'), session.isLive ? `connected to ${session.endpoint}` : 'connecting');
 }
 
 /* --- The log --------------------------------------------------------------------------------- */
@@ -144,14 +144,16 @@ function tellNodes() {
   }
 }
 
-function showTrouble(trouble) {
-  const box = byId('trouble');
-  const text = trouble?.text ?? '';
-  if (text && box.textContent !== text) log.add(text, 'bad');
-  say(box, text);
-  box.hidden = !text;
+/* Also shows the text beside the endpoints, because the top of the page is far from them. */
+function showTrouble() {
+  if (session.trouble) log.add(session.trouble, 'bad');
+  for (const box of [byId('trouble'), byId('where-trouble')]) {
+    say(box, session.trouble);
+    box.hidden = !session.trouble;
+  }
 }
 
+you.on('change', () => redraw.now());
 session.on('change', () => {
   byId('try-view').classList.toggle('is-visitor', session.isVisitor);
   say(byId('peers-title'), session.isVisitor ? 'Sample of peers' : 'Live peer list');
@@ -168,7 +170,7 @@ session.on('talks', ({ node, endpoint }) =>
 
 /* --- Connecting to a peer -------------------------------------------------------------------- */
 
-you.onClient = (client) => talk.listen(client);
+
 for (const id of ['picture', 'peers', 'found'])
   byId(id).addEventListener('click', (/** @type {any} */ { target }) => {
     const chosen = target.closest('[data-peer]');
@@ -177,32 +179,44 @@ for (const id of ['picture', 'peers', 'found'])
 
 /* --- Endpoints ------------------------------------------------------------------------------- */
 
+const endpointsError = new FormError('where-wrong', session);
+const endpointsInput = byId('endpoints');
+let areEndpointsEdited = false;
+
 function connect() {
-  const wrong = byId('where-wrong');
-  const input = byId('endpoints');
-  wrong.hidden = true;
-  input.removeAttribute('aria-invalid');
+  const endpoints = listOf(endpointsInput.value);
+  endpointsError.clear();
   try {
-    session.connect(listOf(input.value), byId('learns').checked);
+    session.connect(endpoints, byId('learns').checked);
+    areEndpointsEdited = false;
+    showEndpoints();
   } catch (error) {
-    say(wrong, reasonOf(error));
-    wrong.hidden = false;
-    input.setAttribute('aria-invalid', 'true');
+    endpointsError.show(endpoints.length === 0 ? 'Enter the URL of a node.'
+      : explainField(error, error.field === 'endpoints' ? 'The list' : 'An endpoint'),
+    { field: 'endpoints' });
   }
+}
+
+/* Applies a new setting or token, without using endpoints that the user is still typing. */
+function reconnect() {
+  session.connect(session.given, byId('learns').checked);
+}
+
+function showEndpoints() {
+  const text = session.endpoints.join('\n');
+  if (!areEndpointsEdited && endpointsInput.value !== text) endpointsInput.value = text;
 }
 
 byId('where').addEventListener('submit', (event) => {
   event.preventDefault();
   connect();
 });
-/* The user may have entered a token in another view. */
-let token = accessToken();
-addEventListener('hashchange', () => {
-  if (token !== accessToken()) connect();
-  token = accessToken();
-});
-byId('ice-test').addEventListener('click', () => testIceServers(session.client));
+endpointsInput.addEventListener('input', () => { areEndpointsEdited = true; });
+byId('learns').addEventListener('change', reconnect);
+addEventListener('tokenchange', reconnect);
+byId('ice-test').addEventListener('click', ({ target }) =>
+  runExclusively(target, () => testIceServers(session.client)));
 byId('log-clear').addEventListener('click', () => log.clear());
-session.on('endpoints', ({ endpoints }) => { byId('endpoints').value = endpoints.join('\n'); });
-byId('endpoints').value = Session.here;
+session.on('endpoints', showEndpoints);
+endpointsInput.value = Session.here;
 connect();

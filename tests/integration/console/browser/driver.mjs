@@ -12,6 +12,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { Visit } from './visit.mjs';
 import * as consoles from './console.mjs';
+import * as demo from './demo.mjs';
 import * as forms from './forms.mjs';
 import * as live from './live.mjs';
 import * as pages from './scenarios.mjs';
@@ -19,7 +20,9 @@ import * as services from './services.mjs';
 import * as site from './site.mjs';
 import * as visitors from './visitors.mjs';
 
-const scenarios = { ...forms, ...pages, ...consoles, ...live, ...services, ...site, ...visitors };
+const scenarios = {
+  ...forms, ...pages, ...consoles, ...live, ...services, ...site, ...visitors, ...demo,
+};
 const [folder, executablePath] = process.argv.slice(2);
 const require = createRequire(join(folder, 'here.js'));
 const { chromium } = require('playwright-core');

@@ -31,9 +31,7 @@ export async function pages_on_two_nodes_see_each_other_come_and_go(visit) {
 export async function a_page_survives_the_death_of_its_node(visit) {
   const alice = await visit.demo('n0');
   const bob = await visit.demo('n1');
-  /* A long heartbeat interval shows that the page switches nodes without waiting for the next
-   * heartbeat. */
-  await alice.registerAs('alice', { interval: '20' });
+  await alice.registerAs('alice');
   await bob.registerAs('bob');
   await alice.sees('bob', 'n1');
   await bob.sees('alice', 'n0');
@@ -56,13 +54,13 @@ export async function a_peer_that_stops_its_heartbeats_says_so(visit) {
   await alice.registerAs('quiet');
   const toggle = alice.page.getByRole('button', { name: 'Stop' });
   assert.equal(await toggle.getAttribute('aria-pressed'), 'true');
-  await alice.page.getByText(/Next heartbeat in \d+ s/).waitFor();
+  await alice.page.getByText('while this tab is connected').waitFor();
   await toggle.click();
-  await alice.page.getByText('Heartbeats are stopped, so the lease will expire.').waitFor();
+  await alice.page.getByText('Heartbeats are stopped, so the lease will expire in').waitFor();
   await alice.page.getByRole('button', { name: 'Send now' }).click();
-  await alice.page.getByText(/\d heartbeats? sent/).waitFor();
+  await alice.page.getByText(/after [1-9]\d* renewal/).waitFor();
   await alice.page.getByRole('button', { name: 'Start' }).click();
-  await alice.page.getByText(/Next heartbeat in \d+ s/).waitFor();
+  await alice.page.getByText('while this tab is connected').waitFor();
   await alice.leave();
 }
 
@@ -126,12 +124,12 @@ export async function a_wrong_endpoint_is_named_and_can_be_corrected(visit) {
     await page.getByRole('button', { name: 'Connect' }).click();
   };
   await connectTo('gopher://n0');
-  await page.getByText('endpoint: must begin with http: or https:, not gopher:.').waitFor();
+  await page.getByText('An endpoint must begin with http: or https:, not gopher:.').waitFor();
   assert.equal(await page.getByLabel('Endpoints').getAttribute('aria-invalid'), 'true');
   /* The page must reject the invalid endpoint and keep its old connection. */
   await page.locator('#connection').getByText('Connected to n0').waitFor();
   await connectTo('');
-  await page.getByText('endpoints: must have 1 to 16 URLs, not 0.').waitFor();
+  await page.getByText('Enter the URL of a node.').waitFor();
   visit.mayFail = true;
   const nobody = 'http://127.0.0.1:9'; /* nothing listens on port 9 (discard) */
   visit.allowHost(nobody);
@@ -146,7 +144,7 @@ export async function a_wrong_field_is_named_and_nothing_is_sent(visit) {
   const { page } = await visit.demo('n0');
   await page.getByLabel('Port').fill('70000');
   await page.getByRole('button', { name: 'Register' }).click();
-  await page.getByRole('alert').getByText('port: must be an integer from 0 to 65535').waitFor();
+  await page.getByRole('alert').getByText('The port must be an integer from 0 to 65535').waitFor();
   assert.equal(await page.getByLabel('Port').getAttribute('aria-invalid'), 'true');
   await page.getByLabel('Port').fill('9000');
   await page.getByRole('button', { name: 'Register' }).click();
@@ -214,7 +212,7 @@ export async function everything_can_be_done_from_the_keyboard(visit) {
   await page.getByText('registered', { exact: true }).waitFor();
   await tabTo(page, 'beat-toggle');
   await page.keyboard.press('Space');
-  await page.getByText('Heartbeats are stopped, so the lease will expire.').waitFor();
+  await page.getByText('Heartbeats are stopped, so the lease will expire in').waitFor();
   await tabTo(page, 'find-archetypes');
   await page.keyboard.type('demo');
   await page.keyboard.press('Enter');
@@ -462,7 +460,7 @@ export async function who_cannot_be_talked_to_is_told_why(visit) {
   await page.evaluate(() => fetch('/register', {
     method: 'POST', body: '{"peer_id":"lamp-1","port":1,"ttl_seconds":60}' }));
   await page.getByRole('button', { name: 'Chat with lamp-1' }).click();
-  await page.locator('#talk-lines').getByText('not connected').waitFor();
+  await page.locator('#talk-failure').getByText('lamp-1 does not answer').waitFor();
 }
 
 export async function pages_that_change_their_network_find_another_way(visit) {

@@ -17,11 +17,11 @@ class Demo {
     this.page = page;
   }
 
-  /** @param {{archetypes?: string, interval?: string}} [fields] */
-  async registerAs(id, { archetypes = 'browser, demo', interval = '15' } = {}) {
+  /** @param {{archetypes?: string}} [fields] */
+  async registerAs(id, { archetypes = 'browser, demo' } = {}) {
     await this.page.getByLabel('Peer id').fill(id);
     await this.page.getByLabel('Archetypes, separated').fill(archetypes);
-    await this.page.getByLabel('Heartbeat (seconds)').fill(interval);
+    
     await this.page.getByRole('button', { name: 'Register' }).click();
     await this.page.getByText('registered', { exact: true }).waitFor();
   }
