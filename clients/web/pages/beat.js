@@ -31,11 +31,12 @@ export function showRegistration({ phase, lease, isBusy }) {
 
   /* The ring moves only with the text, once a second. Moving it smoothly would take a third of a
    * core on a computer without a graphics card. */
-  const leftS = phase === 'stopped' ? Math.ceil((lease.endsAt - Date.now()) / 1000) : 0;
-  const share = phase === 'renewing' ? 1 : leftS && (1000 * leftS) / lease.ms;
+  const valid = phase === 'renewing' || phase === 'stopped' ? lease : null;
+  const leftS = valid ? Math.ceil((valid.endsAt - Date.now()) / 1000) : 0;
+  const share = !valid ? 0 : isOn ? 1 : (1000 * leftS) / valid.ms;
   byId('beat-left').style.strokeDasharray = `${100 * share} 100`;
   say(byId('beat-text'), phase === 'stopped' ? `${text} in ${duration(leftS)}.` : text);
-  say(byId('beat-note'), phase !== 'renewing' && phase !== 'stopped' ? ''
-    : `Valid until ${clock(new Date(lease.endsAt))}, after ${count(lease.renewals, 'renewal')} ` +
-      `(${lease.endpoint}).`);
+  say(byId('beat-note'), !valid ? ''
+    : `Valid until ${clock(new Date(valid.endsAt))}, after ${count(valid.renewals, 'renewal')} ` +
+      `(${valid.endpoint}).`);
 }

@@ -109,7 +109,8 @@ export class Conversation {
     const channel = this.#channels.at(-1);
     if (channel?.readyState !== 'open') throw new Error(`${this.peerId} is not connected`);
     if (this.draft === '') throw new Error('Type a message first');
-    const maxBytes = Math.min(channel.connection.sctp.maxMessageSize, MESSAGE_MAX_BYTES);
+    const { sctp } = channel.connection;
+    const maxBytes = Math.min(sctp?.maxMessageSize ?? Infinity, MESSAGE_MAX_BYTES);
     const { read } = new TextEncoder().encodeInto(this.draft, new Uint8Array(maxBytes));
     if (read < this.draft.length) {
       const excess = count([...this.draft.slice(read)].length, 'character');
@@ -121,12 +122,13 @@ export class Conversation {
     this.#add(`you: ${text}`);
   }
 
-  /** @param {any} client */
+  /** @param {Pick<import('../aurora.js').DiscoveryClient, 'connect'>} client */
   async testSpeed(client) {
-    if (this.state !== 'connected' || this.test?.isRunning) return;
+    if (!this.#active || this.state !== 'connected' || this.test?.isRunning) return;
     const { peerId } = this, { signal } = this.#active;
-    const test = this.test = {
+    const test = {
       isRunning: true, share: 0, text: `Sending 16 MiB to ${peerId} and waiting for the echo…` };
+    this.test = test;
     this.#onChange();
     /** @type {Channel | undefined} */
     let channel;

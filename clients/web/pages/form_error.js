@@ -28,7 +28,7 @@ export class FormError {
   constructor(id, session) {
     this.#box = byId(id);
     this.#box.before(this.#home);
-    this.#box.closest('form').addEventListener('input', ({ target }) => {
+    this.#box.closest('form').addEventListener('input', (/** @type {Event} */ { target }) => {
       if (target === this.#input || (!this.#input && !this.#isOutage)) this.clear();
     });
     session.on('recovered', () => this.#isOutage && this.clear());
