@@ -34,13 +34,14 @@ class Visitor:
                  library: str | None = None) -> None:  # fmt: skip
         self.browser, self.name = browser, name
         page = manual.example("video-room").replace("discovery.example.net", NAME)
-        page = page.replace("const room = ", "const room = window.room = ")
+        page = page.replace("room = await ", "room = window.room = await ")
         if library:
-            page, count = re.subn("import .*", manual.example("video-room-own-import"), page)
+            own_library = manual.example("video-room-own-import")
+            page, count = re.subn("const LIBRARY .*", own_library, page)
             assert count == 1
             browser.server.pages["/aurora_room.js"] = library
         browser.server.pages[f"/{name}.html"] = f"""{page}<script>
-            localStorage.nickname = '{name}';
+            sessionStorage.nickname = '{name}';
             navigator.mediaDevices.getDisplayMedia = async () =>
               (window.shown = await navigator.mediaDevices.getUserMedia({{ video: true }}));
             </script>"""
@@ -143,7 +144,7 @@ def test_visitors_with_the_same_link_share_video_and_files(tmp_path: Path) -> No
                 ben.choose_file()
                 anna.wait_for_file("ben")
                 ben.wait_for_file("Echo")
-                ben.wait_for_line(f"Sent {FILE_NAME} to 2")
+                ben.wait_for_line(f"{FILE_NAME} → anna: delivered; Echo: delivered")
             assert "browser" not in lab.request("/discover")[1]
 
             for reloading, staying in (anna, ben), (ben, anna):
