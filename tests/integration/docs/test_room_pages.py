@@ -267,7 +267,8 @@ def test_page_without_an_origin_shows_why_it_is_refused(
     node, browser = lab
     browser.server.pages["/local.html"] = f"""{example(file, node)}<script>
         new MutationObserver(() => parent.postMessage(document.body.textContent, '*'))
-          .observe(document.querySelector('pre'), {{ childList: true }});</script>"""
+          .observe(document.querySelector('pre'), {{ childList: true }});
+        onload = () => window.question?.onchange();</script>"""
     assert "Origin: this node does not answer local files" in browser.evaluate("""
         const frame = Object.assign(document.createElement('iframe'),
                                     { src: '/local.html', sandbox: 'allow-scripts' });

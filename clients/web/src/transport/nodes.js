@@ -419,6 +419,10 @@ export class Nodes extends Emitter {
   async noSocket(what) {
     await this.ask({ path: '/health' }); /* throws a better error if no node answers at all */
     this.refused();
+    /* Browsers hide why a handshake was refused, and /health is open to every origin. */
+    const refusal = isPage && await request(this.current, { ...this.options, path: '/v1' })
+      .then(() => null, (error) => error);
+    if (refusal?.status === 403) throw refusal;
     return faultOf(this.current, 'no-websocket',
       `cannot open a WebSocket, which ${what} require: see docs/develop/webrtc.md`);
   }
