@@ -21,8 +21,9 @@ function allInView(selector) {
 function selectorOf(element) {
   const own = ['id', 'href', 'name', 'data-key', 'data-copy', 'data-range']
     .find((name) => element.hasAttribute(name));
-  const row = element.parentElement.closest('[data-key]');
-  const match = (one, name) => `[${name}="${CSS.escape(one.getAttribute(name))}"]`;
+  const row = element.parentElement?.closest('[data-key]');
+  /** @type {(one: Element, name: string) => string} */
+  const match = (one, name) => `[${name}="${CSS.escape(one.getAttribute(name) ?? '')}"]`;
   return `${row ? match(row, 'data-key') : ''} ${element.localName}${
     own ? match(element, own) : ''}`;
 }
@@ -41,7 +42,7 @@ function notePlace() {
 
 /** Call this when a filter is submitted, so that Back shows the fields that fit the old list. */
 export function forgetTyped() {
-  places.get(shownEntry?.id)?.typed.splice(0);
+  if (shownEntry) places.get(shownEntry.id)?.typed.splice(0);
 }
 
 /** Call this when the URL has changed. Returns a function to call once the new view is drawn.

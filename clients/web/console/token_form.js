@@ -19,7 +19,7 @@ export function tokenForm(permission = 'read') {
 /** Uses the entered token, or notes its error for the next drawing.
  * @param {HTMLFormElement} form */
 export async function submitToken(form) {
-  const input = form.querySelector('input');
+  const input = /** @type {HTMLInputElement} */ (form.querySelector('input'));
   const permission = /** @type {'read'|'admin'} */ (form.dataset.permission);
   tokenError = await offerToken(input.value.trim(), permission);
   if (tokenError) input.select();

@@ -32,9 +32,9 @@ function consoleWith(t, network) {
     if (host === 'red' && pathname === '/v1/status') polls.push(now);
     await after(network.headersMs);
     return { ok: true, headers: new Map([['Content-Type', 'application/json']]),
-             json: () => after(network.bodyMs)
-               .then(() => ({ homes: [], members: [], nodes: [], peers: [],
-                              ...network.says?.(host, now) })) };
+             text: () => after(network.bodyMs)
+               .then(() => JSON.stringify({ homes: [], members: [], nodes: [], peers: [],
+                                            ...network.says?.(host, now) })) };
   });
   const cluster = new Cluster(() => cluster.failure && warnings.push(now));
   cluster.look();

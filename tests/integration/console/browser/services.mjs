@@ -147,7 +147,7 @@ export async function services_are_filtered_and_peers_found_by_address(visit) {
   }
   await page.getByLabel('Address or port').fill('192.0.2.70:99999');
   await page.keyboard.press('Enter');
-  await page.getByText('port: must be a whole number from 1 to 65535').waitFor();
+  await page.locator('.wrong', { hasText: 'The port must be a whole number' }).waitFor();
   await page.evaluate(() => { location.hash = 'services/..'; });
   await titled(page, '.. is up.');
 }
