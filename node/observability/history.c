@@ -14,6 +14,7 @@
 #include "node/observability/past.h"
 #include "node/observability/recent_calls.h"
 #include "node/observability/routes.h"
+#include "node/observability/timeline.h"
 #include "node/registry/api/addon.h"
 #include "node/registry/api/api_answer.h"
 #include "node/system/turns.h"
@@ -212,6 +213,16 @@ static void period_resume(struct api *api, enum past_kind kind)
     past_keep_draft(api, kind, begun_ms, saved);
 }
 
+/* The last saved sample tells how long the previous run lasted. Continuing it erases that. */
+static void history_note_stop(struct api *api)
+{
+    uint64_t begun_ms;
+    struct span time = json_scan_member(past_latest(api, PAST_SAMPLES, &begun_ms), "time");
+
+    if (time.len > 2) /* with its quotes */
+        timeline_keep_stop(api, span_of(time.data + 1, time.len - 2));
+}
+
 /* Starts the five-minute and hourly sampling periods, on the first call only. history_init cannot
  * do this, because the time and the saved samples are not known yet when it runs. */
 static void history_begin(struct api *api)
@@ -220,6 +231,7 @@ static void history_begin(struct api *api)
         return;
     api->history->has_begun = true;
     api->history->saved_ms = api->http.now_ms;
+    history_note_stop(api);
     period_resume(api, PAST_SAMPLES);
     period_resume(api, PAST_HOURS);
     recent_calls_update(api, &api->history->before.calls);
@@ -279,8 +291,7 @@ void history_note(struct api *api, const struct gossip_event *event, const struc
         return;
     history_begin(api);
     switch (event->kind) {
-    /* The peers that a restarted cluster restores are not new. */
-    case GOSSIP_EVENT_PEER_UP: history->now.came += !api->view.status.partial; break;
+    case GOSSIP_EVENT_PEER_UP: history->now.came += timeline_is_registration(api, record); break;
     case GOSSIP_EVENT_PEER_DOWN: history->now.went++; break;
     case GOSSIP_EVENT_MEMBER:
         member = view_member_find(&api->view, event->member.tag);

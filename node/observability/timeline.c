@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "base/fnv.h"
 #include "base/mem.h"
 #include "node/cluster/view/down_reason.h"
 #include "node/observability/past.h"
@@ -23,6 +24,8 @@
 /* If many nodes write, nearly every event would end a group and save it. Once a minute has begun
  * as many groups as the history holds, routine events are therefore counted under this node. */
 #define OTHER_NODES 0
+/* Shorter stalls of this node are common on a busy machine, and are not recorded. */
+#define PAUSE_MIN_MS 10000
 
 /* Peers with the same event, reason and node. They are reported as one event. */
 struct group {
@@ -184,6 +187,13 @@ static void count_move(struct api *api, const struct gossip_event *event)
         group_add(api, event, &(struct group){.event = "peer.moved", .node = before->tag});
 }
 
+bool timeline_is_registration(const struct api *api, const struct record *record)
+{
+    uint64_t started_ms = view_wall_ms(&api->view, (int64_t)api->options.started_ms);
+
+    return !api->view.status.partial && (record == NULL || record->registered_at_ms >= started_ms);
+}
+
 /* Ignores events until the first sync is done: peers that arrive during the sync are not new to the
  * cluster. */
 void timeline_count(struct api *api, const struct gossip_event *event, const struct record *record)
@@ -196,9 +206,10 @@ void timeline_count(struct api *api, const struct gossip_event *event, const str
         return;
     switch (event->kind) {
     case GOSSIP_EVENT_PEER_UP:
-        group_add(
-            api, event,
-            &(struct group){.event = "peer.up", .is_routine = true, .node = event->peer.home});
+        if (timeline_is_registration(api, record))
+            group_add(
+                api, event,
+                &(struct group){.event = "peer.up", .is_routine = true, .node = event->peer.home});
         break;
     case GOSSIP_EVENT_PEER_UPDATE: count_move(api, event); break;
     case GOSSIP_EVENT_PEER_DOWN:
@@ -243,6 +254,48 @@ static void nodes_save(struct api *api, bool may_wait)
 void timeline_keep(struct api *api, const struct gossip_event *event)
 {
     nodes_save(api, event->kind != GOSSIP_EVENT_STATUS);
+}
+
+/* Saves an event about a time at which this node could not record anything. */
+static void own_event_keep(struct api *api, struct span time, const char *event, const char *words)
+{
+    char room[NUMBER_HEX_SIZE];
+    struct json_writer json;
+    struct buffer text;
+
+    buffer_init(&text, PAST_OBJECT_MAX_BYTES);
+    writer_begin(&json, &text);
+    writer_object_open(&json);
+    writer_put_text(&json, "time", time);
+    writer_put_string(&json, "event", event);
+    writer_put_string(&json, "text", words);
+    writer_put_text(&json, "node", view_node_name(&api->view, api->view.own_tag, room));
+    writer_object_close(&json);
+    /* The key keeps a node that crashes again and again from repeating the event. */
+    past_keep(api, PAST_NODES, fnv32_add(FNV32_START, buffer_span(&text)), buffer_span(&text));
+    buffer_free(&text);
+}
+
+void timeline_keep_stop(struct api *api, struct span time)
+{
+    own_event_keep(api, time, "node.stopped",
+                   "stopped at this time, or crashed within the next minute");
+}
+
+static struct span time_of(const struct api *api, uint64_t mono_ms, char room[TIME_TEXT_ISO_BYTES])
+{
+    return span_of_text(time_text_iso(view_wall_ms(&api->view, (int64_t)mono_ms) * 1000, room));
+}
+
+void timeline_keep_pause(struct api *api, uint64_t from_ms, uint64_t to_ms)
+{
+    char room[TIME_TEXT_ISO_BYTES];
+
+    if (api->http.thread != HTTP_FIRST_THREAD || to_ms - from_ms < PAUSE_MIN_MS)
+        return;
+    own_event_keep(api, time_of(api, from_ms, room), "node.paused",
+                   "did not run: its process or machine was suspended or overloaded");
+    own_event_keep(api, time_of(api, to_ms, room), "node.resumed", "is running again");
 }
 
 void timeline_free(struct api *api)

@@ -15,6 +15,12 @@ struct api;
 void timeline_init(struct api *);
 /* Saves the unfinished groups of events, and frees the timeline. */
 void timeline_free(struct api *);
+/* Returns true if a peer that has appeared is new. A restarted cluster also restores old ones. */
+bool timeline_is_registration(const struct api *, const struct record *);
+/* Records that this node's previous run is known to have lasted until `time` (ISO 8601). */
+void timeline_keep_stop(struct api *, struct span time);
+/* Records that this node has stalled between these times (monotonic clock), if that was long. */
+void timeline_keep_pause(struct api *, uint64_t from_ms, uint64_t to_ms);
 /* Counts an event about a peer. Call this before applying the event to the view. `record` is the
  * event's decoded record, or NULL if it has none. */
 void timeline_count(struct api *, const struct gossip_event *, const struct record *record);

@@ -4,6 +4,7 @@ import { accessToken, isVisitorError } from '../pages/access.js';
 import { Differences } from './differences.js';
 import { parseExact } from '../pages/exact_json.js';
 import { heard, mayAsk } from '../pages/members.js';
+import { outagesOf, withOutages } from './outages.js';
 import { Warnings } from './warnings.js';
 
 /* Time from the start of one poll to the start of the next. The page must show a problem within
@@ -82,6 +83,17 @@ function askProblems() {
     .catch(({ body, message }) => (body?.problems ? body : { problems: [], error: message }));
 }
 
+/** Returns true if a peer is unhealthy without being in maintenance. @returns {Promise<boolean>} */
+async function askHasFailingPeer() {
+  const query = new URLSearchParams({ health: 'unhealthy', limit: '100' });
+  for (;;) {
+    const { peers, cursor } = await ask(`v1/peers?${query}`);
+    if (peers.some(({ maintenance }) => !maintenance)) return true;
+    if (!cursor) return false;
+    query.set('cursor', cursor);
+  }
+}
+
 export class Cluster {
   /** @type {any} the node's answer to /v1/status, or null before the first one */
   status = null;
@@ -89,6 +101,10 @@ export class Cluster {
   members = [];
   /** @type {any[]} events about nodes, oldest first */
   events = [];
+  /** @type {import('./outages.js').Outage[]} when this node was not running */
+  outages = [];
+  /** Whether any of the unhealthy peers is not in maintenance. Assumed until the node has told. */
+  hasFailingPeer = true;
   /** True until `events` is loaded for the first time. */
   lacksEvents = true;
   /** @type {any[]} events about groups of peers, oldest first */
@@ -112,6 +128,8 @@ export class Cluster {
   /** True while the view "Try it" is open. It polls the node itself, so we poll less often. */
   isAside = false;
   #onChange;
+  /** @type {any[]} `events` as the node has sent them, without its own outages */
+  #recorded = [];
   #timer = 0;
   #failures = 0;
   #differences = new Differences();
@@ -152,6 +170,12 @@ export class Cluster {
     try {
       const [status, { members }, problemList] = await Promise.all([
         poll('v1/status'), poll('v1/members'), askProblems()]);
+      /* The verdict depends on this, so it must not arrive after the status. */
+      if (status.peers_unhealthy > 0)
+        await this.#refresh('failing', status.peers_unhealthy, async () => {
+          this.hasFailingPeer = await askHasFailingPeer();
+        });
+      else this.#loads.delete('failing');
       this.status = status;
       this.members = heard(members, status.cut_off, status.trouble_since);
       this.#noteLaunch(status, this.usage);
@@ -197,12 +221,14 @@ export class Cluster {
     const orphans = homes.filter(({ standing }) => standing === 'gone').map(({ peers }) => peers);
     this.#refresh('history', `${states} ${this.seconds}`, async () => {
       this.history = await ask(`v1/history?seconds=${this.seconds}`);
+      this.#findOutages();
     });
     this.#refresh('events', `${states} ${trouble?.name} ${orphans}`, () => this.#askEvents());
     /* Asking often is too costly in a large cluster, and useless if no other node answers. */
     const isCheap = this.members.length <= OTHERS_MAX + 1 && this.others.size > 0;
     this.#refresh('others', this.#differences.areSuspected ? Date.now() : states,
                   () => this.#askOthers(), isCheap ? COMPARE_MS : SLOWLY_MS);
+    
     this.#refresh('usage', refusedSince, async () => {
       this.usage = await askMore('v1/usage');
       this.#noteLaunch(this.status, this.usage);
@@ -230,13 +256,22 @@ export class Cluster {
     const { nodes, peers } = await ask('v1/events');
     /* A restarted node reports again that the others are alive. Drop these repeated events. */
     const lives = new Map();
-    this.events = nodes.filter(({ event, node, epoch }) => {
+    this.#recorded = nodes.filter(({ event, node, epoch }) => {
       const isKnown = event === 'member.alive' && lives.get(node) === epoch;
       if (event.startsWith('member.')) lives.set(node, event === 'member.alive' ? epoch : null);
       return !isKnown;
     });
     this.groups = peers.sort((a, b) => (a.until < b.until ? -1 : 1));
     this.lacksEvents = false;
+    this.#findOutages();
+  }
+
+  #findOutages() {
+    const { name } = this.status;
+    /* Events have only a name, so the start of a namesake would look like a restart. */
+    const isShared = this.members.filter((member) => member.name === name).length > 1;
+    this.outages = outagesOf(name, isShared ? [] : this.#recorded, this.history.samples);
+    this.events = withOutages(name, this.#recorded, this.outages);
   }
 
   async #askOthers() {

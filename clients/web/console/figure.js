@@ -20,9 +20,10 @@ const RANGES = {
   day: { name: '1 day', ms: 24 * HOUR_MS },
   week: { name: '1 week', ms: 7 * 24 * HOUR_MS },
 };
-const TICK_STEPS_MS = [1 / 60, 1 / 12, 0.25, 0.5, 1, 2, 5, 10, 30, 60, 180, 360, 720, 1440]
-  .map((minutes) => Math.round(minutes * MINUTE_MS));
+const TICK_STEPS_MS = [5, 10, 30, 60, 180, 360, 720, 1440].map((minutes) => minutes * MINUTE_MS);
 const TICKS_MAX = 8;
+/* The axis has room for this many samples, or a new cluster's only one would fill the chart. */
+const AXIS_SAMPLES_MIN = 3;
 const OTHER_HUE = 'var(--line-strong)';
 const PEERS_PX = 168;
 const BARS_PX = 54;
@@ -41,14 +42,17 @@ const figure = { range: 'hour', isChosen: false, at: -1, version: '',
                  samples: /** @type {any[]} */ ([]),
                  slots: /** @type {import('./plots.js').Slot[]} */ ([]) };
 
-/** Returns the samples of the last `rangeMs`, each with the period that it covers, and the time
- * axis that just fits them. */
-export function fitted({ seconds, samples: all }, startedMs, rangeMs) {
-  const periods = periodsOf(all.map(({ time }) => timeOf(time)), seconds * 1000, startedMs);
+/** Returns the samples of the last `rangeMs`, each with the period that it covers, and a time axis
+ * that fits them.
+ * @param {{seconds: number, samples: any[]}} history
+ * @param {import('./plots.js').Period[]} outages @param {number} rangeMs */
+export function fitted({ seconds, samples: all }, outages, rangeMs) {
+  const periods = periodsOf(all.map(({ time }) => timeOf(time)), seconds * 1000, outages);
   const to = periods.at(-1)?.to ?? Date.now();
   const samples = all.map((sample, at) => ({ ...sample, ...periods[at] }))
     .filter((sample) => sample.to > to - rangeMs);
-  return { samples, to, from: Math.max(to - rangeMs, samples[0]?.from ?? 0) };
+  const first = Math.min(samples[0]?.from ?? to, to - AXIS_SAMPLES_MIN * seconds * 1000);
+  return { samples, to, from: Math.max(to - rangeMs, first) };
 }
 
 function valuesOf(samples, valueOf) {
@@ -57,7 +61,7 @@ function valuesOf(samples, valueOf) {
 
 /* The latest sample is shorter than the others, so only rates can be compared. */
 function rateOf(sample, key) {
-  return (1000 * (sample[key] ?? 0)) / (sample.to - sample.from);
+  return (1000 * (sample[key] ?? 0)) / sample.runningMs;
 }
 
 function mostOf(...lists) {
@@ -108,7 +112,7 @@ function peersRow(samples) {
   return [
     labelled('Peers', 'by archetype'),
     make('div', { class: 'plot' }, plot(PEERS_PX, `${count(all.at(-1) ?? 0, 'peer')} now, peak ${
-      mostOf(all).toLocaleString('en')}`, ...marks),
+      Math.max(0, ...all).toLocaleString('en')}`, ...marks),
          make('span', { class: 'most' }, most.toLocaleString('en'))),
     readout(['Total', 'peers'],
             ...names.map((name) => [link(name), `archetype ${name}`, hueOf(name)])),
@@ -133,13 +137,13 @@ function stateOf({ state, epoch, since }) {
   return make('li', { class: kind }, `${state === 'alive' ? 'up' : state} ${longest}`);
 }
 
-function nodesRow({ members, events }, from, to) {
+function nodesRow({ members, events, outages }, from, to) {
   /* Failing nodes always get a lane. Those that have left may be many, such as replaced pods. */
   const present = members.filter(({ state }) => state !== 'left');
   const chosen = new Set([...present.filter(({ state }) => state !== 'alive'), ...present,
                           ...members]);
   const some = [...chosen].slice(0, LANES_MAX).sort((a, b) => a.name.localeCompare(b.name));
-  const lives = some.map((member) => livesOf(member, events, to));
+  const lives = some.map((member) => livesOf(member, events, to, outages));
   return [
     make('ul', { class: 'label names', 'aria-label': 'Nodes' },
          ...some.map(({ name }) => make('li', {}, ...shown([nodeName(name)])))),
@@ -185,7 +189,7 @@ function requestsRow(samples) {
 
 function pagesRow(samples) {
   const pages = valuesOf(samples, (sample) => sample.pages);
-  const peak = mostOf(pages).toLocaleString('en');
+  const peak = Math.max(0, ...pages).toLocaleString('en');
   return [
     labelled('Open pages', 'this node'),
     make('div', { class: 'plot' }, plot(BARS_PX, `Open pages, peak ${peak}`,
@@ -231,7 +235,7 @@ function axis(from, to) {
   for (let ms = Math.ceil((from - shift) / tickMs) * tickMs + shift; ms < end; ms += tickMs) {
     const date = new Date(ms);
     const isTime = tickMs < 24 * HOUR_MS && (to - from <= 24 * HOUR_MS || date.getHours() > 0);
-    const tick = make('span', {}, isTime ? clock(date).slice(0, tickMs < MINUTE_MS ? 8 : 5)
+    const tick = make('span', {}, isTime ? clock(date).slice(0, 5)
       : date.toLocaleDateString('en', { weekday: 'short' }));
     tick.style.left = `${(100 * (ms - from)) / (to - from)}%`;
     ticks.push(tick);
@@ -249,17 +253,24 @@ function rangeButtons() {
               }, name)));
 }
 
+/* If the events do not tell when this node began, its history begins with its latest start. */
+function outagesFor({ outages, status }) {
+  return outages.length > 0 ? outages : [{ from: -Infinity, to: timeOf(status.started_at) }];
+}
+
 /** Draws the figure. If nothing has changed, returns an empty element that morph() ignores.
  * @param {import('./cluster.js').Cluster} cluster */
 export function drawFigure(cluster) {
-  const { seconds, samples: known } = cluster.history;
+  const { seconds } = cluster.history;
+  /* Only the events tell how much time each sample covers. */
+  const known = cluster.lacksEvents ? [] : cluster.history.samples;
   const last = known.at(-1)?.time ?? '';
   if (!figure.isChosen) figure.range = known.length * seconds * 1000 > HOUR_MS ? 'day' : 'hour';
   const states = cluster.members.map(({ name, state }) => `${name} ${state}`).join();
   const version = `${figure.range} ${last} ${cluster.events.length} ${states}`;
   if (version === figure.version && document.getElementById('scrub'))
     return make('section', { 'data-same': version });
-  const { samples, from, to } = fitted(cluster.history, timeOf(cluster.status.started_at),
+  const { samples, from, to } = fitted({ seconds, samples: known }, outagesFor(cluster),
                                        RANGES[figure.range].ms);
   const place = (ms) => Math.max(0, (ms - from) / (to - from));
   const slots = samples.map((sample) => ({ left: place(sample.from), right: place(sample.to) }));

@@ -10,6 +10,7 @@ const EVENTS = {
   'member.suspect': [(node) => phrase`${node} is not responding`, 'warn'],
   'member.unreachable': [(node) => phrase`${node} is unreachable`, 'warn'],
   'member.dead': [(node) => phrase`${node} was declared dead`, 'bad'],
+  'member.down': [(node) => phrase`${node} stopped unexpectedly`, 'bad'], /* see outages.js */
   'member.left': [(node) => phrase`${node} left the cluster`],
   'member.forgotten': [(node) => phrase`${node} was removed from the member list`],
   'member.accused': [(node, { by }) => phrase`${nodeName(by)} could not reach ${node}`, 'warn'],
@@ -37,6 +38,8 @@ const EVENTS = {
   'node.joined': [(node) => phrase`${node} joined the cluster`],
   'node.well': [(node) => phrase`${node} is connected to the cluster again`, 'good'],
   'node.started': [(node) => phrase`${node} restarted`],
+  'node.paused': [(node) => phrase`${node} was frozen`, 'bad'],
+  'node.resumed': [(node) => phrase`${node} is running again`, 'good'],
   'peer.up': [(_, { home }) => phrase`Registered on ${nodeName(home)}`, 'good'],
   'peer.update': [(_, { home, former_home: from }) =>
     from ? phrase`Moved to ${nodeName(home)}` : phrase`Updated on ${nodeName(home)}`],
@@ -51,7 +54,7 @@ const EVENTS = {
 const PLAIN = new Set(['member.alive', 'member.left', 'member.accused', 'home.gone', 'log.proved',
                        'node.joined', 'node.left', 'peer.up', 'peer.update', 'store.recovered',
                        'store.write_failed', 'node.well', 'log.behind', 'log.dropped',
-                       'home.vouches']);
+                       'home.vouches', 'node.resumed']);
 
 /* The node's texts often begin with a verb, because the log prints a name before them. */
 function withSubject({ text, peer_id: id }) {

@@ -78,7 +78,7 @@ export const nodesView = {
     const present = cluster.members.filter(({ state }) => state !== 'left');
     return { title: 'Nodes', nodes: [make('h1', { class: 'plain' }, 'Nodes'),
       card('Cluster members', [muted(count(present.length, 'node'))], rows(present)),
-      warningsCard(cluster.warnings, present),
+      warningsCard(cluster, present),
       ...(left.length ? [make('details', {}, make('summary', {},
         `${count(left.length, 'node has', 'nodes have')} left the cluster`), rows(left))] : [])] };
   },
@@ -147,7 +147,7 @@ export const nodeView = {
     const said = found.length
       ? found.map((one) => headline(nodeSaid(cluster, one, about), ...advice(one)))
       : [headline(unknown)];
-    const warnings = found.some(isResponding) ? [warningsCard(cluster.warnings, found)] : [];
+    const warnings = found.some(isResponding) ? [warningsCard(cluster, found)] : [];
     const title = found[0]?.name ?? name;
     return { title, nodes: [crumbs, ...said, ...warnings, make('div', { class: 'columns' },
       ...found.map((one) => card('Details', [], nodeFacts(cluster, one))), history)] };

@@ -38,10 +38,11 @@ function clientsOf({ status, usage }) {
   return [clientsCard([{ name: status.name, usage: { clients } }])];
 }
 
-function warningsOf({ warnings, members, problemList: { problems } }) {
+function warningsOf(cluster) {
+  const { members, problemList: { problems } } = cluster;
   const alive = members.filter(({ state }) => state === 'alive');
-  return hasNewWarnings(warnings, alive, problems)
-    ? [warningsCard(warnings, alive, WARNINGS_MAX, problems)] : [];
+  return hasNewWarnings(cluster, alive, problems)
+    ? [warningsCard(cluster, alive, WARNINGS_MAX, problems)] : [];
 }
 
 function newHere(href = '#try') {

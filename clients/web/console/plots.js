@@ -4,22 +4,35 @@ import { draw } from '../pages/dom.js';
 
 const PLOT_WIDTH = 1000; /* the SVG is stretched to the width of its container */
 const BAR_GAP_MAX = 3;
+const SAME_TIME_MS = 1000; /* a stopping node saves its sample and its last event a moment apart */
 
 /** @typedef {{from: number, to: number}} Period milliseconds since 1970 */
 /** @typedef {{left: number, right: number}} Slot the part of the axis that a sample covers, from 0
  * to 1 */
 
-/** Returns the period that each sample covers. A sample's time is its end. It begins where the one
- * before it ends, unless the node was not running in between.
- * @param {number[]} ends @param {number} stepMs @param {number} startedMs when the node started
- * @returns {Period[]} */
-export function periodsOf(ends, stepMs, startedMs) {
+/** @param {Period[]} periods @param {number} from @param {number} to */
+function overlapMs(periods, from, to) {
+  return periods
+    .reduce((sum, one) => sum + Math.max(0, Math.min(one.to, to) - Math.max(one.from, from)), 0);
+}
+
+/** Returns the period that each sample covers, and for how much of it the node was running. A
+ * sample's time is its end. It begins where the one before it ends, unless the node was down then.
+ * A node that restarts continues its sample, so an outage may also lie within one.
+ * @param {number[]} ends @param {number} stepMs @param {(Period & {cause?: string})[]} outages
+ * @returns {(Period & {runningMs: number})[]} */
+export function periodsOf(ends, stepMs, outages) {
+  const pauses = outages.filter(({ cause }) => cause === 'pause');
+  const restarts = outages.filter(({ cause }) => cause !== 'pause');
   return ends.map((to, at) => {
     const before = ends[at - 1] ?? -Infinity;
+    const longestMs = stepMs + overlapMs(pauses, before, to); /* a pause delays a sample's end */
     /* Samples end up to a few seconds late, which must not show as a gap. */
-    const from = to - before < 1.1 * stepMs ? before
-      : Math.max(to - stepMs, startedMs <= to ? startedMs : 0);
-    return { from: Math.min(from, to - 1000), to };
+    let from = to - before < longestMs + stepMs / 10 ? before : to - longestMs;
+    for (const outage of restarts)
+      if (outage.from <= from + SAME_TIME_MS && outage.to <= to) from = Math.max(from, outage.to);
+    return { from: Math.min(from, to - 1000), to,
+             runningMs: Math.max(1000, to - from - overlapMs(outages, from, to)) };
   });
 }
 

@@ -165,7 +165,7 @@ export function goneAdvice(cluster, member) {
 
 const BAD_EVENTS = new Set(['member.dead', 'member.unreachable', 'member.suspect', 'log.diverged',
                             'member.conflict', 'cut_off', 'node.unheard', 'store.write_failed',
-                            'member.left']);
+                            'member.left', 'member.down', 'node.paused']);
 
 /* Returns when the last trouble began or ended, or when this node started, if that was later. */
 function wellSince({ status, events }) {
@@ -205,12 +205,23 @@ export function agreement({ status, members, others }) {
   return phrase`${nodes} are in sync, with ${peers} registered.`;
 }
 
+/** The node's list of problems covers only services, and a peer without an archetype is in none.
+ * @returns {Finding} */
+function failingPeers(cluster) {
+  const they = nameOf(count(cluster.status.peers_unhealthy, 'peer is', 'peers are'),
+                      '#peers?state=unhealthy');
+  return {
+    kind: 'warn', title: phrase`${they} unhealthy.`, text: [],
+    advice: { title: 'Check the unhealthy peers',
+              text: phrase`${nameOf('Their list', they.to)} gives the reason for each one.` },
+  };
+}
+
 /** @returns {Finding} */
 function well(cluster) {
   const { peers_unhealthy: unhealthy } = cluster.status;
   const note = !unhealthy ? '' : phrase` ${nameOf(count(unhealthy, 'peer is', 'peers are'),
-                                                  '#peers?state=unhealthy')} in maintenance or
-    unhealthy.`;
+                                                  '#peers?state=unhealthy')} in maintenance.`;
   return {
     kind: 'good',
     title: unhealthy ? phrase`No service or node has a problem.` : phrase`The cluster is healthy.`,
@@ -231,5 +242,7 @@ export function findings(cluster) {
                incompleteFinding(cluster.problemList));
   const wrong = found.filter((finding) => finding !== null)
     .sort((a, b) => Number(b.kind === 'bad') - Number(a.kind === 'bad'));
-  return wrong.length > 0 ? wrong : [well(cluster)];
+  if (wrong.length > 0) return wrong;
+  const isFailing = cluster.status.peers_unhealthy > 0 && cluster.hasFailingPeer;
+  return [isFailing ? failingPeers(cluster) : well(cluster)];
 }

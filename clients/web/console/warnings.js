@@ -17,6 +17,21 @@ const REPORTED_MEMBERS_MAX = 400;
 const REPORT_FRESH_MS = 5000;
 const NO_WARNINGS_FIELD = 'releases before 1.7.0 have them only in their log';
 
+/** @typedef {{storage?: string, trouble?: object|null, compatible?: boolean, too_old?: boolean,
+ *   homes: {state: string, equivocating?: boolean}[]}} NodeState part of GET /v1/status */
+
+/** For warnings about a lasting state, whether the node's status shows that the state has ended.
+ * @type {[RegExp, (status: NodeState) => boolean|undefined][]} */
+const ENDS = [
+  [/^store\.write_failed$/, ({ storage }) => storage === 'ok'],
+  [/^(alone|cut_off|node\.(alone|address_gone|no_route|forbidden|unheard))$/,
+   ({ trouble }) => !trouble],
+  [/^log\.diverged$/, ({ homes }) => !homes.some(({ state }) => state === 'diverged')],
+  [/^log\.equivocating$/, ({ homes }) => !homes.some(({ equivocating }) => equivocating)],
+  [/^cluster\.incompatible$/, ({ compatible }) => compatible],
+  [/^node\.too_old$/, ({ too_old: isTooOld }) => !isTooOld],
+];
+
 export class Warnings {
   /** @type {Map<string, Report>} by node id */
   #reports = new Map();
@@ -27,10 +42,12 @@ export class Warnings {
     this.#request = request;
   }
 
-  /** @param {{id: string, warnings?: Warning[]} & import('./site_counts.js').SiteStatus} status
-   *   any node's response to GET /v1/status */
+  /** @param {{id: string, warnings?: Warning[]} & NodeState
+   *   & import('./site_counts.js').SiteStatus} status any node's response to GET /v1/status */
   note(status) {
-    const { id, warnings: list } = status;
+    const { id, warnings } = status;
+    const list = warnings?.filter(({ event }) => (
+      !ENDS.some(([events, hasEnded]) => events.test(event) && hasEnded(status))));
     this.#reports.set(id, { at: Date.now(), list, site: siteCountsOf(status),
                             problem: list ? undefined : NO_WARNINGS_FIELD });
   }

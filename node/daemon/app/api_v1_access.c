@@ -4,6 +4,7 @@
 
 #include "base/json_input.h"
 #include "node/daemon/app/routes.h"
+#include "node/observability/timeline.h"
 #include "node/registry/access/grant.h"
 #include "node/registry/access/order_peer.h"
 #include "node/registry/access/token_files.h"
@@ -126,8 +127,10 @@ static void stall_detect(struct api *api, uint64_t now_ms, bool is_status)
 {
     bool has_stalled = api->running_ms != 0 && now_ms > api->running_ms + STATUS_GAP_MS;
 
-    if (has_stalled)
+    if (has_stalled) {
         api->stalled_ms = now_ms;
+        timeline_keep_pause(api, api->running_ms, now_ms);
+    }
     if (has_stalled && now_ms > api->running_ms + API_FROZEN_MS)
         api->thawing_until_ms = now_ms + SETTLE_MS;
     if ((has_stalled || is_status) && now_ms > api->running_ms)

@@ -3,6 +3,8 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
+#include "node/observability/history.h"
+#include "node/observability/timeline.h"
 #include "node/registry/api/limits.h"
 
 #include "tests/node/restarts.h"
@@ -39,6 +41,24 @@ Test(timeline, a_peer_that_moves_is_counted_at_the_node_that_it_leaves)
     stage_peer(stage, STAGE_OWN, "a", "", "{}");
     cr_assert(answers("GET", "/v1/events", NULL, 200,
                       "\"event\":\"peer.moved\",\"node\":\"n2\",\"count\":1"));
+}
+
+Test(timeline, a_crash_is_dated_by_the_last_saved_sample)
+{
+    restarts_run(HISTORY_SAVE_S);
+    restarts_after_crash("past", "\n1 1");
+    restarts_run(1);
+    cr_assert(
+        answers("GET", "/v1/events", NULL, 200, "T12:01:00.123000\",\"event\":\"node.stopped\""));
+}
+
+Test(timeline, only_a_long_stall_is_an_event)
+{
+    timeline_keep_pause(&stage->api, STAGE_MONO_MS, STAGE_MONO_MS + 5000);
+    cr_assert_not(says(answer_to("GET", "/v1/events", NULL), "node.paused"));
+    timeline_keep_pause(&stage->api, STAGE_MONO_MS, STAGE_MONO_MS + 30000);
+    cr_assert(answers("GET", "/v1/events", NULL, 200, STAGE_WALL_ISO "\",\"event\":\"node.paused"));
+    cr_assert(answers("GET", "/v1/events", NULL, 200, ":30.123000\",\"event\":\"node.resumed"));
 }
 
 Test(timeline, a_busy_time_does_not_push_out_the_death_of_a_node)

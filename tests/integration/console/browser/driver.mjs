@@ -15,14 +15,14 @@ import * as consoles from './console.mjs';
 import * as demo from './demo.mjs';
 import * as forms from './forms.mjs';
 import * as live from './live.mjs';
+import * as restarts from './restarts.mjs';
 import * as pages from './scenarios.mjs';
 import * as services from './services.mjs';
 import * as site from './site.mjs';
 import * as visitors from './visitors.mjs';
 
-const scenarios = {
-  ...forms, ...pages, ...consoles, ...live, ...services, ...site, ...visitors, ...demo,
-};
+const scenarios = { ...forms, ...pages, ...consoles, ...live, ...restarts, ...services, ...site,
+                    ...visitors, ...demo, };
 const [folder, executablePath] = process.argv.slice(2);
 const require = createRequire(join(folder, 'here.js'));
 const { chromium } = require('playwright-core');

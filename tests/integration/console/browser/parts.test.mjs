@@ -2,7 +2,6 @@
 /* parts.test.mjs - tests the parts of the pages that need no browser: layout and wording */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fitted } from '../../../../clients/web/console/figure.js';
 import { stateBegan } from '../../../../clients/web/console/lives.js';
 import { stacked } from '../../../../clients/web/console/plots.js';
 import { staysOf } from '../../../../clients/web/console/stays.js';
@@ -146,15 +145,4 @@ test('a_living_node_is_alive_since_its_return_also_after_the_reporting_node_rest
 test('each_band_of_a_stack_begins_where_the_one_below_ends', () => {
   assert.deepEqual(stacked([[60, 0], [60, 5]]),
                    [{ low: [0, 0], high: [60, 0] }, { low: [60, 0], high: [120, 5] }]);
-});
-
-test('the_time_axis_fits_the_data_and_shows_downtime_as_a_gap', () => {
-  const ms = (minute) => Date.UTC(2026, 11, 21, 0, minute);
-  const fit = (minutes, started) => fitted({ seconds: 300, samples: minutes.map((minute) => (
-    { time: new Date(ms(minute)).toISOString().slice(0, -1) })) }, ms(started), 3600000);
-  const fresh = fit([2], 0);
-  assert.deepEqual([fresh.from, fresh.to], [ms(0), ms(2)]);
-  assert.deepEqual(fit([5, 10, 32], 30).samples.map(({ from, to }) => [from, to]),
-                   [[ms(0), ms(5)], [ms(5), ms(10)], [ms(30), ms(32)]]);
-  assert.equal(fit([5, 200], 0).from, ms(195), 'samples before the range are left out');
 });

@@ -151,10 +151,16 @@ test('the_cluster_is_healthy_only_if_its_list_of_problems_is_complete_and_empty'
   assert.equal(said({ complete: false }), 'warn: The list of problems is incomplete.');
 });
 
-test('unhealthy_peers_that_harm_no_service_are_mentioned', () => {
+test('a_failing_peer_needs_action_even_if_it_harms_no_service', () => {
+  const cluster = clusterWith({ status: { peers_unhealthy: 1 }, hasFailingPeer: true });
+  assert.deepEqual(titles(cluster), ['1 peer is unhealthy.']);
+  assert.equal(findings(cluster)[0].kind, 'warn');
+});
+
+test('peers_in_maintenance_are_mentioned', () => {
   const cluster = clusterWith({ status: { peers_unhealthy: 2 } });
   assert.deepEqual(titles(cluster), ['No service or node has a problem.']);
-  assert.match(textOf(cluster), /2 peers are in maintenance or unhealthy\.$/);
+  assert.match(textOf(cluster), /2 peers are in maintenance\.$/);
 });
 
 /* --- Commands -------------------------------------------------------------------------------- */
