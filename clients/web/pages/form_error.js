@@ -37,7 +37,8 @@ export class FormError {
   /** Shows a text until the user corrects the field, or the nodes respond again.
    * @param {string} text
    * @param {{field?: string, error?: any}} [cause] `field`: the id of the input to correct */
-  show(text, { field, error } = {}) {
+  show(text, cause = {}) {
+    const { field, error } = cause;
     this.clear();
     this.#isOutage = Boolean(error && isNodeFault(error));
     say(this.#box, text);

@@ -189,7 +189,7 @@ export class You extends Emitter {
     if (this.client && this.#isStill(options)) await this.client.register(options);
     else await this.#begin(options);
     await this.client.startHeartbeat();
-    if (options.identity) byId('peer-id').value = this.client.peerId;
+    if (this.client.isSelfCertified) byId('peer-id').value = this.client.peerId;
   }
 
   #isStill({ identity = null, peerId = null }) {
