@@ -36,7 +36,8 @@ async function refusalOf(token, permission) {
                                    'without quotes.' };
   try {
     const response = await fetch(permission === 'admin' ? 'v1/usage' : 'v1/status', {
-      headers: { Authorization: `Bearer ${token}` }, signal: AbortSignal.timeout(TOKEN_CHECK_MS) });
+      headers: { Authorization: `Bearer ${token}` },
+      signal: /** @type {any} */ (AbortSignal).timeout(TOKEN_CHECK_MS) });
     const { status } = response;
     if (response.ok) return null;
     const { error = `status ${status}` } = await response.json().catch(() => ({}));
