@@ -173,6 +173,53 @@ def test_handler_answers_and_is_dropped_when_cancelled(page: Page) -> None:
         "too-large"]
 
 
+def test_panic_fails_only_its_request(page: Page) -> None:
+    """The handler has one slot, which each panic must free."""
+    assert page.run("""
+        await agent.serve();
+        console.error = () => {};
+        const caller = new DiscoveryClient({ endpoints: url, peerId: 'caller' });
+        const channel = await caller.connect('agent-1'), messages = new Set();
+        for (const data of Array(200).fill(['panic later', 'panic']).flat())
+          messages.add((await failure(channel.request(data))).message);
+        return [...messages, (await channel.request(5)).data];""") == [
+        "agent-1: the handler has panicked", 5]
+
+
+def test_failed_change_of_metadata_is_not_sent_again(page: Page) -> None:
+    """The library is the real one, but one change seems to get no response."""
+    page.browser.server.pages["/flaky.js"] = """
+        import { DiscoveryClient as Real } from '/clients/web/aurora.js';
+        export class DiscoveryClient extends Real {
+          async register(changes) {
+            globalThis.inner = this;
+            await super.register(changes);
+            if (changes.metadata.v === 2) throw new Error('the response was lost');
+          }
+        }"""
+    assert page.run("""
+        globalThis.flaky = new rust.Client(url, 'flaky', '/flaky.js');
+        await flaky.serve();
+        await flaky.set_metadata('{"v":1}');
+        const error = await failure(flaky.set_metadata('{"v":2}'));
+        await inner.register({ metadata: inner.metadata }).catch(() => {});
+        return error;""").endswith("the response was lost")
+    assert page.node.peers()["flaky"]["metadata"] == {"v": 1}
+
+
+def test_register_after_deregister_restores_the_handler_and_its_limits(page: Page) -> None:
+    assert page.run("""
+        await agent.serve(100);
+        for (let count = 0; count < 2; count++) {
+          await agent.deregister();
+          await agent.register('', 0);
+        }
+        const caller = new DiscoveryClient({ endpoints: url, peerId: 'caller' });
+        const channel = await caller.connect('agent-1');
+        return [(await channel.request(5)).data,
+                (await failure(channel.request(new Uint8Array(101)))).code];""") == [5, "too-large"]
+
+
 def test_requests_leak_nothing(page: Page) -> None:
     """A leaked closure or value would grow the module's memory or its table of objects."""
     before, after, is_same = page.run("""

@@ -36,6 +36,11 @@ async fn answer(request: IncomingRequest) -> Result<Reply, &'static str> {
             let _running = Running;
             std::future::pending().await
         }
+        Some("panic") => panic!("as requested"),
+        Some("panic later") => {
+            JsFuture::from(Promise::resolve(&JsValue::NULL)).await.ok();
+            panic!("as requested")
+        }
         Some("who") => {
             JsFuture::from(Promise::resolve(&JsValue::NULL)).await.ok();
             Ok(Reply::json(json!([request.peer_id, request.is_verified])))

@@ -159,6 +159,8 @@ impl DiscoveryClient {
         self.send_registration(&registration).await?;
         *self.registration() = Some(registration);
         self.registered = true;
+        #[cfg(target_arch = "wasm32")]
+        self.resume_calls().await?;
         Ok(())
     }
 

@@ -52,9 +52,17 @@ export function createClient(Client, options) {
   return client;
 }
 
-/** @param {Client} client @param {string} changes */
-export async function register(client, changes) {
-  await client.register(JSON.parse(changes));
+/** The library keeps a change that no node has answered, but the crate keeps none that has failed.
+ * @param {Client & Record<string, unknown>} client @param {string} text */
+export async function register(client, text) {
+  const changes = JSON.parse(text);
+  const before = Object.fromEntries(Object.keys(changes).map((name) => [name, client[name]]));
+  try {
+    await client.register(changes);
+  } catch (error) {
+    Object.assign(client, before);
+    throw error;
+  }
 }
 
 /** @param {Client} client */
@@ -165,6 +173,16 @@ export const createController = () => new AbortController();
 
 /** @param {AbortController} controller */
 export const abort = (controller) => controller.abort();
+
+/** A panic in Rust arrives here as an exception.
+ * @param {() => void} callback */
+export function runGuarded(callback) {
+  try {
+    callback();
+  } catch (error) {
+    console.error('aurora: the request handler has panicked:', error);
+  }
+}
 
 /** @param {() => void} callback */
 export const defer = (callback) => queueMicrotask(callback);

@@ -38,7 +38,7 @@ impl DiscoveryClient {
     /// Accepts calls, and answers their requests in the background. Returns once others can call.
     ///
     /// The caller gets the text of a handler's error. If the caller stops waiting, the handler's
-    /// future is dropped. A further call replaces the handler.
+    /// future is dropped. A panic fails only its request. A further call replaces the handler.
     pub async fn handle_requests<Handler, Work, Failure>(
         &self,
         options: HandlerOptions,
@@ -49,8 +49,7 @@ impl DiscoveryClient {
         Work: Future<Output = Result<Reply, Failure>> + 'static,
         Failure: Display + 'static,
     {
-        let library = self.library().await?;
-        js::become_reachable(&library.client).settled().await?;
+        let library = self.reachable_library().await?;
         let handler = Rc::new(handler);
         let start = js::Start::new(move |served, ended: js::Promise| {
             let work = serve(served, handler.clone()).boxed_local();
@@ -73,10 +72,7 @@ impl DiscoveryClient {
                 limits[name] = json!(limit);
             }
         }
-        js::set_handler(&library.client, &start, &limits.to_string())
-            .map_err(CallError::from_js)?;
-        library.handler.set(Some(start));
-        Ok(())
+        library.set_handler(start, limits.to_string())
     }
 }
 
@@ -104,7 +100,8 @@ where
         js::resolve_request(&served, bytes, json, text_unless_null(&reply.description))
             .map_err(|error| CallError::from_js(error).to_string())
     };
-    if let Err(message) = outcome.await {
+    let outcome = js::catch_panic(outcome).await;
+    if let Err(message) = outcome.unwrap_or_else(|| Err("the handler has panicked".into())) {
         js::reject_request(&served, &message);
     }
 }

@@ -6,12 +6,12 @@
 
 use super::CallError;
 use futures_channel::oneshot;
-use futures_util::future::{FutureExt, LocalBoxFuture};
+use futures_util::future::{poll_fn, FutureExt, LocalBoxFuture};
 use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
 use std::future::Future;
 use std::sync::Arc;
-use std::task::{Context, Wake, Waker};
+use std::task::{Context, Poll, Wake, Waker};
 use wasm_bindgen::prelude::*;
 
 pub(super) type Start = Closure<dyn Fn(JsValue, Promise)>;
@@ -86,6 +86,8 @@ extern "C" {
     fn create_controller() -> JsValue;
     fn abort(controller: &JsValue);
     fn defer(callback: JsValue);
+    #[wasm_bindgen(js_name = runGuarded)]
+    fn run_guarded(callback: &mut dyn FnMut());
 }
 
 impl Promise {
@@ -101,6 +103,22 @@ impl Promise {
             (false, error) => Err(CallError::from_js(error)),
         })
     }
+}
+
+/// Returns `None` if the future panics. WebAssembly does not unwind, so only JavaScript can catch
+/// that. The future's state is then unknown, so it is leaked instead of dropped.
+pub(super) fn catch_panic<T>(future: impl Future<Output = T>) -> impl Future<Output = Option<T>> {
+    let mut slot = Some(Box::pin(future));
+    poll_fn(move |context| {
+        let mut outcome = Poll::Ready(None);
+        run_guarded(&mut || {
+            if let Some(mut future) = slot.take() {
+                outcome = future.poll_unpin(context).map(Some);
+                slot = Some(future);
+            }
+        });
+        outcome
+    })
 }
 
 /// An `AbortController` that aborts when it is dropped.

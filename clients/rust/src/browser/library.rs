@@ -8,8 +8,7 @@ use super::{js, CallError, ErrorKind};
 use crate::{DiscoveryClient, DiscoveryError};
 use futures_util::future::{FutureExt, LocalBoxFuture};
 use serde_json::{json, Map, Value};
-use std::cell::{Cell, RefCell};
-use std::{collections::HashMap, rc::Rc, sync::Arc};
+use std::{cell::RefCell, collections::HashMap, rc::Rc, sync::Arc};
 use wasm_bindgen::JsValue;
 
 /// A change of the peer's registration.
@@ -20,9 +19,25 @@ pub(crate) enum Write<'a> {
     Deregister,
 }
 
+/// What outlasts `deregister`, so that `register` can restore the agent.
+struct Agent {
+    /// The handler and its limits.
+    handler: RefCell<Option<(js::Start, String)>>,
+    /// This is a pointer for the same reason that `Running` is a trait.
+    resume: fn(&DiscoveryClient) -> LocalBoxFuture<'_, Result<(), CallError>>,
+}
+
 pub(super) struct Library {
     pub client: JsValue,
-    pub handler: Cell<Option<js::Start>>,
+    agent: Rc<Agent>,
+}
+
+impl Library {
+    pub fn set_handler(&self, start: js::Start, limits: String) -> Result<(), CallError> {
+        js::set_handler(&self.client, &start, &limits).map_err(CallError::from_js)?;
+        self.agent.handler.replace(Some((start, limits)));
+        Ok(())
+    }
 }
 
 impl Drop for Library {
@@ -57,6 +72,7 @@ impl Running for Library {
 thread_local! {
     /// JavaScript objects stay here, so that `DiscoveryClient` is `Send` and `Sync`.
     static RUNNING: RefCell<HashMap<*const Key, Rc<dyn Running>>> = RefCell::default();
+    static AGENTS: RefCell<HashMap<*const Key, Rc<Agent>>> = RefCell::default();
 }
 
 /// Its address identifies a client and its clones.
@@ -68,6 +84,10 @@ impl Key {
         RUNNING.with(|all| all.borrow().get(&(self as *const _)).cloned())
     }
 
+    fn agent(&self) -> Option<Rc<Agent>> {
+        AGENTS.with(|all| all.borrow().get(&(self as *const _)).cloned())
+    }
+
     fn take(&self) -> Option<Rc<dyn Running>> {
         RUNNING.with(|all| all.borrow_mut().remove(&(self as *const _)))
     }
@@ -76,6 +96,7 @@ impl Key {
 impl Drop for Key {
     fn drop(&mut self) {
         self.take();
+        AGENTS.with(|all| all.borrow_mut().remove(&(self as *const _)));
     }
 }
 
@@ -103,6 +124,20 @@ impl DiscoveryClient {
     pub fn with_library_url(mut self, url: impl Into<String>) -> Self {
         self.calls.library_url = Some(url.into());
         self
+    }
+
+    /// If this client has ever made or accepted calls, returns once others can call it.
+    pub(crate) async fn resume_calls(&self) -> Result<(), DiscoveryError> {
+        match self.calls.key.agent() {
+            Some(agent) => (agent.resume)(self).await.map_err(Into::into),
+            None => Ok(()),
+        }
+    }
+
+    pub(super) async fn reachable_library(&self) -> Result<Rc<Library>, CallError> {
+        let library = self.library().await?;
+        js::become_reachable(&library.client).settled().await?;
+        Ok(library)
     }
 
     pub(super) async fn library(&self) -> Result<Rc<Library>, CallError> {
@@ -138,10 +173,17 @@ impl DiscoveryClient {
         }
         let client = js::create_client(&class, &options.to_string()).map_err(CallError::from_js)?;
         *self.registration() = Some(record);
-        let library = Rc::new(Library {
-            client,
-            handler: Cell::new(None),
+        let agent = key.agent().unwrap_or_else(|| {
+            Rc::new(Agent {
+                handler: RefCell::default(),
+                resume: |client| async { client.reachable_library().await.map(drop) }.boxed_local(),
+            })
         });
+        AGENTS.with(|all| all.borrow_mut().insert(Arc::as_ptr(key), agent.clone()));
+        let library = Rc::new(Library { client, agent });
+        if let Some((start, limits)) = library.agent.handler.take() {
+            library.set_handler(start, limits)?;
+        }
         RUNNING.with(|all| all.borrow_mut().insert(Arc::as_ptr(key), library.clone()));
         Ok(library)
     }
