@@ -10,7 +10,7 @@
 
 #define ANNOUNCEMENT                \
     ",\"compression\":\"deflate\"," \
-    "\"features\":[\"messages\",\"streams\",\"requests\",\"candidates\"]"
+    "\"features\":[\"messages\",\"streams\",\"requests\",\"load\",\"candidates\"]"
 
 #define EOL "\\r\\n"
 #define HOST_CANDIDATE                                                                        \

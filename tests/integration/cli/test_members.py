@@ -205,7 +205,11 @@ def test_a_node_with_other_peers_is_named(cluster: Any, release: Any, is_busy: b
     home.stop()
     harness.wait_until(lambda: not odd.peers(), 10, "one node hides the peer")
     with busy([first, second], 0.1) if is_busy else contextlib.nullcontext():
-        status, text = members(odd, "--all", "--json")
+        # On a stalled machine, the samples can allow no verdict, which the command then says.
+        for _ in range(3):
+            status, text = members(odd, "--all", "--json")
+            if status != 0 or "(changing)" not in text:
+                break
     rows = json.loads(text)["differences"]
     assert (status, [(row["node"], row["what"]) for row in rows]) == (7, [("odd", "peers")])
 
