@@ -143,11 +143,9 @@ export class You extends Emitter {
     byId('peer-id').value = isSigning ? 'this browser’s key' : idKept();
   }
 
+  /* Returns the options that register() can change. */
   #options() {
-    const isSigning = byId('signs').checked;
     return {
-      endpoints: this.#session.endpoints,
-      ...(isSigning ? { identity: 'demo' } : { peerId: byId('peer-id').value.trim() }),
       archetypes: listOf(byId('archetypes').value),
       address: byId('address').value.trim() || null,
       port: numberIn('port'),
@@ -186,8 +184,10 @@ export class You extends Emitter {
 
   async #register() {
     const options = this.#options();
-    if (this.client && this.#isStill(options)) await this.client.register(options);
-    else await this.#begin(options);
+    const who = byId('signs').checked ? { identity: 'demo' }
+      : { peerId: byId('peer-id').value.trim() };
+    if (this.client && this.#isStill(who)) await this.client.register(options);
+    else await this.#begin({ ...who, ...options, endpoints: this.#session.endpoints });
     await this.client.startHeartbeat();
     if (this.client.isSelfCertified) byId('peer-id').value = this.client.peerId;
   }

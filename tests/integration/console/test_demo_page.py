@@ -22,6 +22,7 @@ def single(tmp_path_factory):
     [
         "each_conversation_belongs_to_one_peer",
         "the_demo_shows_an_expired_lease",
+        "update_changes_the_registration",
         "errors_appear_where_the_user_acted_on_a_phone",
         "updates_of_the_demo_keep_focus_scroll_and_text",
         "leaving_finishes_when_the_node_is_back",

@@ -100,6 +100,41 @@ export async function the_demo_shows_an_expired_lease(visit) {
   await demo.leave();
 }
 
+export async function update_changes_the_registration(visit) {
+  const page = await pageOf(visit, 'changer');
+  const update = async (archetype, seconds, id = 'changer') => {
+    await page.getByLabel('Archetypes, separated').fill(archetype);
+    await page.getByLabel('Lease (seconds)').fill(`${seconds}`);
+    await page.locator('#register[aria-disabled=true]').waitFor({ state: 'detached' });
+    await click(page, 'Update');
+    await visit.until(async () => {
+      assert.deepEqual(await page.getByRole('alert').allInnerTexts(), []);
+      const peer = await (await fetch(`${visit.nodes.n0}/v1/peers/${id}`)).json();
+      return `${peer.archetypes}` === archetype && peer.ttl_seconds === seconds;
+    }, `the node lists ${archetype}`);
+  };
+  await update('first', 90);
+  /* The failover checkbox adds and removes a second node. */
+  const { members: [member] } = await (await fetch(`${visit.nodes.n0}/v1/members`)).json();
+  const members = [{ ...member, http: `${visit.nodes.n0}/other` }];
+  await page.route('**/v1/members', (route) => route.fulfill({ json: { members } }));
+  visit.mayFail = true;
+  for (const [at, isOn] of [false, true, false].entries()) {
+    await page.getByLabel('Discover the other nodes').setChecked(isOn);
+    await visit.until(async () => (
+      (await page.getByLabel('Endpoints').inputValue()).includes('/other') === isOn
+    ), 'the endpoints follow the checkbox');
+    await update(`changed-${at}`, 100 + at);
+  }
+
+  await page.getByLabel('Use this browser’s public key').check();
+  await page.locator('#register[aria-disabled=true]').waitFor({ state: 'detached' });
+  await click(page, 'Update');
+  const idInput = page.locator('#peer-id');
+  await visit.until(async () => /^ed25519:/.test(await idInput.inputValue()), 'a signed ID');
+  await update('signed', 180, await idInput.inputValue());
+}
+
 export async function errors_appear_where_the_user_acted_on_a_phone(visit) {
   visit.mayFail = true;
   await pageOf(visit, 'taken');
