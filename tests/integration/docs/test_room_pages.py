@@ -172,6 +172,23 @@ def test_every_member_has_a_name_and_fits_a_phone(visit: Visit) -> None:
     anna.shows_members("anna · you", f"{long_name} · no camera")
 
 
+def test_newest_line_is_on_a_phones_screen_with_two_cameras(visit: Visit) -> None:
+    ben, _, _ = visit("ben"), visit("anna", "video"), visit("cleo", "video")
+    ben.run("frame.height = 568")
+    ben.wait_for("all('video').filter((video) => video.videoWidth > 0).length === 2")
+    is_newest_visible = """
+        const item = all('li').at(-1), { x, y, height } = item.getBoundingClientRect();
+        return page.document.elementFromPoint(x + 2, y + height - 2) === item;"""
+    ben.shows("Nobody can see or hear you")
+    assert ben.run(is_newest_visible)
+    ben.run("for (let i = 0; i < 40; i++) { page.line.value = i;"
+            "page.line.onkeydown({ key: 'Enter' }); }")  # fmt: skip
+    ben.choose_file("notes.txt")
+    ben.wait_for("all('li').at(-1).innerText.match(/delivered/g)?.length === 2")
+    assert ben.run(is_newest_visible)
+    assert ben.run("return all('video')[0].getBoundingClientRect().y < page.innerHeight")
+
+
 def test_mute_and_nickname_reach_present_and_later_members(visit: Visit) -> None:
     anna, ben = visit("anna", "audio video"), visit("ben")
     anna.shows_members("anna · you", "ben · no camera")
