@@ -270,7 +270,8 @@ export class Cluster {
     const { name } = this.status;
     /* Events have only a name, so the start of a namesake would look like a restart. */
     const isShared = this.members.filter((member) => member.name === name).length > 1;
-    this.outages = outagesOf(name, isShared ? [] : this.#recorded, this.history.samples);
+    this.outages = outagesOf(name, isShared ? [] : this.#recorded, this.history.samples,
+                             this.groups);
     this.events = withOutages(name, this.#recorded, this.outages);
   }
 

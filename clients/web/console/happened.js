@@ -62,6 +62,22 @@ function withSubject({ text, peer_id: id }) {
   return hasNone ? `the ${id ? 'peer' : 'node'} ${text}` : text;
 }
 
+/* Events whose text may give advice, and those that end their cause. */
+const TROUBLES = /^(member\.dead|node\.(address_gone|no_route|forbidden|unheard)|cut_off|alone)$/;
+const ENDINGS = /^(member\.(alive|left|forgotten)|node\.(well|started))$/;
+
+/** Returns the events, without the advice and consequences of those whose cause has ended. A node
+ * puts these after the first sentence or a semicolon.
+ * @param {any[]} events in any order */
+export function withoutOldAdvice(events) {
+  const endings = events.filter(({ event }) => ENDINGS.test(event));
+  return events.map((one) => {
+    const hasEnded = TROUBLES.test(one.event)
+      && endings.some(({ node, time }) => node === one.node && time > one.time);
+    return hasEnded ? { ...one, text: one.text?.split(/[.;] /)[0] } : one;
+  });
+}
+
 /** Describes an event for eventList(). Its text comes from the node. */
 export function told(event) {
   const about = event.peer_id ? peerName(event.peer_id) : nodeName(event.node);
@@ -115,7 +131,8 @@ export function toldLately({ events, groups }) {
   for (const { event, node } of events)
     if (event === 'member.forgotten') removed.add(node);
     else if (event === 'member.alive') removed.delete(node);
-  const all = [...events.filter((event) => isWorthTelling(event, removed)), ...groups];
+  const all = [...withoutOldAdvice(events).filter((event) => isWorthTelling(event, removed)),
+               ...groups];
   const grave = all.filter(({ event, reason, node, failed }) => (
     !removed.has(node) && (EVENTS[event]?.[1] === 'bad' || reason === 'home-dead' || failed)));
   /* A grave event that keeps repeating takes only one place, with its latest time. */

@@ -3,7 +3,7 @@
 import { ask, orNull } from './cluster.js';
 import { make } from '../pages/dom.js';
 import { storageOf } from '../pages/members.js';
-import { told } from './happened.js';
+import { told, withoutOldAdvice } from './happened.js';
 import { stateBegan } from './lives.js';
 import { adviceBox, card, eventList, facts, headline, muted, table } from './parts.js';
 import { listed, nameOf, nodeName, phrase, shown } from './phrase.js';
@@ -139,7 +139,7 @@ export const nodeView = {
      * important events across a restart, and those are in cluster.events. */
     const earlier = cluster.events.filter(({ node, time }) => (
       node === name && time < cluster.status.started_at));
-    const known = [...earlier, ...about].map(told).reverse();
+    const known = withoutOldAdvice([...earlier, ...about]).map(told).reverse();
     const history = card('History', [], known.length ? eventList(known) : muted('No events.'));
     const unknown = { kind: 'gone', title: phrase`There is no node named ${nameOf(name)}.`,
                       text: phrase`It never joined this cluster, or it has been removed.` };

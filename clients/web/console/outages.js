@@ -10,8 +10,11 @@ import { clock, duration, timeOf } from '../pages/words.js';
 
 /** Returns the node's outages, oldest first.
  * @param {string} name @param {any[]} events @param {{time: string}[]} samples
+ * @param {{until: string}[]} groups events about peers
  * @returns {Outage[]} */
-export function outagesOf(name, events, samples) {
+export function outagesOf(name, events, samples, groups = []) {
+  const recorded = [...events.map(({ time }) => time), ...groups.map(({ until }) => until)]
+    .map((time) => timeOf(time));
   const signs = [...events.filter(({ node }) => node === name), ...samples]
     .sort((a, b) => timeOf(a.time) - timeOf(b.time));
   const outages = /** @type {Outage[]} */ ([]);
@@ -21,6 +24,9 @@ export function outagesOf(name, events, samples) {
   let pausedAt = null;
   for (const { time, event, epoch } of signs) {
     if (event === 'member.alive' && epoch !== run) {
+      /* Events about others also show that the node ran. The epoch is the next run's start. */
+      const startedAt = Math.min(timeOf(time), epoch * 1000);
+      if (run !== null) from = Math.max(from, ...recorded.filter((ms) => ms < startedAt));
       outages.push({ from, to: timeOf(time), cause: hasLeft ? 'stop' : 'crash' });
       run = epoch;
       hasLeft = false;

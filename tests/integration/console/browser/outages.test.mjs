@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fitted } from '../../../../clients/web/console/figure.js';
+import { toldLately } from '../../../../clients/web/console/happened.js';
 import { livesOf } from '../../../../clients/web/console/lives.js';
 import { outagesOf, withOutages } from '../../../../clients/web/console/outages.js';
 import { isOver } from '../../../../clients/web/console/warning_list.js';
@@ -67,6 +68,31 @@ test('only_a_stop_that_was_not_announced_is_unexpected', () => {
   const downs = withOutages('a', events, outagesOf('a', events, []))
     .filter(({ event }) => event === 'member.down');
   assert.deepEqual(downs.map(({ time }) => minuteOf(Date.parse(`${time}Z`))), [8]);
+});
+
+test('a_crash_follows_everything_that_the_node_recorded_in_that_run', () => {
+  const crash = (events, groups) => {
+    const { from, to } = outagesOf('a', [start(0), stop(1), ...events], [], groups).at(-1);
+    return [from, to].map(minuteOf);
+  };
+  assert.deepEqual(crash([start(3, 'b'), start(9)], []), [3, 9]);
+  assert.deepEqual(crash([start(9)], [{ until: at(4).time }, { until: at(12).time }]), [4, 9]);
+  /* The next run can record something before its own `member.alive`. */
+  assert.deepEqual(crash([start(8, 'b'), { ...start(8), ...at(9) }], []), [1, 9]);
+});
+
+test('a_past_event_gives_advice_only_until_its_cause_ends', () => {
+  const dead = { ...stop(5, 'member.dead'),
+                 text: 'was declared dead. Restart it; its peers are orphaned' };
+  const cut = { ...stop(5, 'cut_off'), text: 'this node is cut off. Check the network' };
+  const textOf = (event, ...others) => toldLately({ events: [event, ...others], groups: [] })
+    .find(({ time }) => time === event.time).text.join('');
+  assert.match(textOf(dead, start(1), start(6, 'b')), /Restart it/);
+  assert.equal(textOf(dead, start(6)), 'The node was declared dead.');
+  assert.equal(textOf({ ...dead, text: 'was declared dead; its peers are orphaned' }, start(6)),
+               'The node was declared dead.');
+  assert.match(textOf(cut), /Check the network/);
+  assert.equal(textOf(cut, stop(6, 'node.well')), 'This node is cut off.');
 });
 
 test('a_warning_ends_with_its_cause', () => {
