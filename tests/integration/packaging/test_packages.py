@@ -151,6 +151,17 @@ def test_a_shell_function_is_not_taken_for_a_program() -> None:
     assert not functions.intersection(needed)
 
 
+def test_goals_agree_on_the_package_of_a_program() -> None:
+    """Two packages of one program conflict, so apt would refuse to install both goals at once."""
+    text = PACKAGES.read_text()
+    packages = {name: {name} for line in re.findall(r"^ +programs (.*)", text, re.MULTILINE)
+                for name in line.split()}
+    for package, name in re.findall(r"\bneed '?([^ ,']+)\S* program ([\w-]+)$", text, re.MULTILINE):
+        packages.setdefault(name, set()).add(package)
+    assert packages["dockerd"] == {"docker.io"}
+    assert not {name: found for name, found in packages.items() if len(found) > 1}
+
+
 @pytest.mark.parametrize("goal", ["all", "install", "static", "deb"])
 def test_every_build_requires_esbuild(machine, goal) -> None:
     done = ended(PACKAGES, goal, stdin=subprocess.DEVNULL,
