@@ -56,10 +56,14 @@ void relay_check_free(struct relay_check *check)
 static void relay_ask(void *context)
 {
     struct relay_check *check = context;
+    struct sockaddr_storage system;
+    socklen_t len = net_to_system(&check->at, &system);
 
     check->has_asked = true;
     if (check->tls != NULL)
         check_tls_send(check->tls, (const char *)check->request, HEADER_BYTES);
+    else if (check->is_udp)
+        (void)sendto(check->fd, check->request, HEADER_BYTES, 0, (struct sockaddr *)&system, len);
     else
         (void)send(check->fd, check->request, HEADER_BYTES, MSG_NOSIGNAL);
     if (check->is_udp)
@@ -102,6 +106,18 @@ static bool relay_has_responded(const struct relay_check *check)
 
 static void on_relay_ready(void *context, unsigned ready);
 
+/* Debian resolves the host's own name to 127.0.1.1, but a relay that listens on all addresses
+ * responds from 127.0.0.1. A connected UDP socket would discard that response. */
+static bool relay_bind_loopback(const struct relay_check *check)
+{
+    struct addr own = check->at;
+    struct sockaddr_storage system;
+
+    own.port = 0;
+    socklen_t len = net_to_system(&own, &system);
+    return bind(check->fd, (struct sockaddr *)&system, len) == 0;
+}
+
 static bool relay_connect(struct relay_check *check, bool is_udp)
 {
     struct sockaddr_storage system;
@@ -117,6 +133,8 @@ static bool relay_connect(struct relay_check *check, bool is_udp)
         return false;
     loop_fd_init(&check->socket, check->loop, check->fd, on_relay_ready, check);
     loop_fd_watch(&check->socket, LOOP_WRITE);
+    if (is_udp && net_is_loopback(&check->at))
+        return relay_bind_loopback(check);
     return connect(check->fd, (struct sockaddr *)&system, len) == 0 || errno == EINPROGRESS;
 }
 

@@ -12,6 +12,7 @@ from certificates import Authority
 from coturn import coturn  # noqa: F401 (a fixture)
 from fake_relay import error_for, fake_relay
 from harness import secret_file, wait_until
+from own_network import own_network  # noqa: F401 (a fixture)
 
 TIMEOUT_S = 60
 QUICK = "id=relay interval=1 timeout=1"
@@ -63,6 +64,17 @@ def test_lost_datagrams_are_sent_again(cluster, tmp_path):
         service = f"turn 127.0.0.1:{relay.port} id=relay interval=120 timeout=10"
         wait_for(start(cluster, tmp_path, service), "healthy")
         assert relay.datagrams >= 4
+
+
+@pytest.mark.extended("needs root")
+def test_relay_passes_at_debians_address_for_the_own_name(own_network, cluster,  # noqa: F811
+                                                          tmp_path):  # fmt: skip
+    """Like coturn, a server on all addresses responds to 127.0.1.1 from 127.0.0.1."""
+    with fake_relay(host="0.0.0.0") as relay:
+        node = start(cluster, tmp_path, f"turn 127.0.1.1:{relay.port} {QUICK}")
+        wait_for(node, "healthy")
+        relay.silent = {"udp"}
+        wait_for(node, "unhealthy")
 
 
 @pytest.mark.parametrize("respond", [bytes, lambda request: error_for(request[:8] + bytes(12))],

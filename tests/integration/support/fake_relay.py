@@ -27,7 +27,7 @@ class FakeRelay:
 
 
 @contextlib.contextmanager
-def fake_relay(tls: ssl.SSLContext | None = None) -> Iterator[FakeRelay]:
+def fake_relay(tls: ssl.SSLContext | None = None, host: str = "127.0.0.1") -> Iterator[FakeRelay]:
     relay = FakeRelay()
 
     class Stream(socketserver.BaseRequestHandler):
@@ -49,7 +49,7 @@ def fake_relay(tls: ssl.SSLContext | None = None) -> Iterator[FakeRelay]:
             elif "udp" not in relay.silent:
                 udp.sendto(relay.respond(request), self.client_address)
 
-    address = ("127.0.0.1", relay.port)
+    address = (host, relay.port)
     streams = socketserver.ThreadingTCPServer(address, Stream)
     streams.daemon_threads = True
     with streams, socketserver.UDPServer(address, Datagram) as datagrams:
