@@ -171,7 +171,12 @@ static void work_end(struct serving *serving, struct work *work)
     struct output *output = &work->output;
     say_progress(serving, work, true);
     int status = work_collect(work, &error);
-    if (work->is_message) {
+    if (work_is_interrupted(work, status, serving->is_leaving)) {
+        output_say("message %s stays queued, because its command was killed", work->message);
+        if (!serving->is_leaving) /* a rejection would let later messages overtake this one */
+            session_reject(&serving->session, work->message);
+        work_forget(serving, work);
+    } else if (work->is_message) {
         work->error = status != 0 ? memory_own(strdup(error)) : NULL;
         message_answer(serving, work);
     } else if (work->is_unwanted) {

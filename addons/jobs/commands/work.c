@@ -3,6 +3,7 @@
 #include "addons/jobs/commands/work.h"
 
 #include <errno.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -16,6 +17,9 @@
  * only the number of jobs, so messages can pile up here. */
 #define QUEUE_MAX_BYTES (64u << 20)
 #define WORK_BYTES      1024
+/* How often a message's command may be killed before that counts as its result. The message itself
+ * may be the cause, for example if it needs too much memory, and its sender waits for a reply. */
+#define KILLED_RUNS_MAX 3
 
 struct work *work_new(const char *text, const json_t *said, bool is_message)
 {
@@ -24,6 +28,7 @@ struct work *work_new(const char *text, const json_t *said, bool is_message)
     work->job = json_integer_value(json_object_get(said, "job"));
     work->from = json_text_copy(said, "from");
     work->message = json_text_copy(said, "message");
+    work->attempts = json_integer_value(json_object_get(said, "attempts"));
     work->context = json_text_copy(json_object_get(said, "headers"), "a2a-context-id");
     work->input = payload_read_job(text, said, &work->input_len);
     return work;
@@ -51,6 +56,14 @@ int work_collect(struct work *work, char **error)
         output_say("%s; redirect that process's output", output->warning);
     }
     return status;
+}
+
+bool work_is_interrupted(const struct work *work, int status, bool is_leaving)
+{
+    int number = status - 128; /* shells and many runtimes report a signal in the same way */
+    return work_is_kept(work) &&
+           (number == SIGTERM || number == SIGKILL || number == SIGINT || number == SIGHUP) &&
+           (is_leaving || work->attempts + 1 < KILLED_RUNS_MAX);
 }
 
 bool work_has_ended(struct work *work, long wait_ms)

@@ -16,6 +16,7 @@ struct work {
     bool is_message;
     json_int_t job;       /* number that the node assigned to the job */
     char *from, *message; /* the sender, and the message's id, or NULL */
+    json_int_t attempts;  /* how often the message has been rejected */
     char *context;        /* the contextId of an A2A message, or NULL */
     char *input;          /* the command's input, or NULL once it has started */
     size_t input_len;
@@ -47,6 +48,9 @@ bool work_run(struct work *, const char *const *words, const char *name, int eve
 bool work_has_ended(struct work *, long wait_ms);
 /* Call this after the command has ended. Sets work->output, and otherwise is like child_end. */
 int work_collect(struct work *, char **error);
+/* Returns true if a queued message must stay queued, because something else has ended its command:
+ * the kernel for lack of memory, or systemd, which signals all processes of a unit. */
+bool work_is_interrupted(const struct work *, int status, bool is_leaving);
 /* The output's warning, if a successful command has left it open. */
 #define OPEN_OUTPUT_WARNING \
     "the output may be incomplete: a background process kept it open after the command exited"
