@@ -1389,12 +1389,12 @@ paths:
         - {$ref: "#/components/parameters/Health"}
         - {$ref: "#/components/parameters/MinReputation"}
         - {name: domain, in: query, schema: {type: string}, description: Adds a router for NAME.DOMAIN to each service}
-        - {$ref: "#/components/parameters/Known"}
+        - {name: known, in: query, schema: {type: boolean, default: true}, description: Keeps empty services}
         - {name: weights, in: query, schema: {type: boolean, default: true}, description: "false for Traefik 2"}
         - {$ref: "#/components/parameters/AllowIsolated"}
       responses:
         "200":
-          description: One service for each archetype that has a matching peer with a port
+          description: One service for each archetype that is known, or has a matching peer with a port
           content: {application/json: {schema: {$ref: "#/components/schemas/TraefikConfiguration"}}}
         "400": {$ref: "#/components/responses/Malformed"}
         "503": {$ref: "#/components/responses/NotNow"}
@@ -1413,7 +1413,7 @@ paths:
         - {$ref: "#/components/parameters/Health"}
         - {$ref: "#/components/parameters/MinReputation"}
         - {name: domain, in: query, schema: {type: string}, description: Adds a router for NAME.DOMAIN to each service}
-        - {$ref: "#/components/parameters/Known"}
+        - {name: known, in: query, schema: {type: boolean, default: true}, description: Keeps empty services}
         - {name: weights, in: query, schema: {type: boolean, default: true}, description: "false for Traefik 2"}
         - {$ref: "#/components/parameters/AllowIsolated"}
       responses:

@@ -413,6 +413,8 @@ bool query_read(struct query *query, struct span text, enum query_kind kind)
 
     memset(query, 0, offsetof(struct query, text));
     query->peers.limit = kind == QUERY_TARGETS ? QUERY_LIMIT_MAX : QUERY_LIMIT_DEFAULT;
+    /* Traefik drops the routers of a missing service, and gives their requests to other routers. */
+    query->with_known = kind == QUERY_TRAEFIK;
     if (text.len > HTTP_HEAD_MAX_BYTES)
         return query_refuse(query, "query: too long");
     http_query_begin(&reader, text, query->text);

@@ -191,7 +191,7 @@ static void service_open(struct listing *listing, const char *name)
 }
 
 /* Ends the current service. Without a peer, it stays if the request names it. It also stays if it
- * is known and the request asks for that, but gets no router, since no filter can apply to it. */
+ * is known, except with known=false, but gets no router, since no filter can apply to it. */
 static void service_close(const struct api *api, struct listing *listing, size_t name_len)
 {
     struct traefik_list *list = &listing->traefik;

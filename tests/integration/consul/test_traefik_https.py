@@ -81,7 +81,7 @@ def test_traefik_follows_changes_with_a_token_and_https(
         providers["file"] = {"filename": str(site.write(ROUTERS).rename(site.folder / "own.yml"))}
         if version.startswith("2."):
             del settings["headers"]
-            settings["endpoint"] += re.findall("append `(&.*?)`", page("traefik-http-https"))[0]
+            settings["endpoint"] += re.findall(r"append `(\?.*?)`", page("traefik-http-https"))[0]
     variables = []
     if issuer == "public":
         del (settings if provider == "http" else settings["endpoint"])["tls"]

@@ -50,7 +50,7 @@ class Fleet(Town):
                    "--config", self.write(CADDY.format(chain=chain, key=key)))  # fmt: skip
         static = f"checked 127.0.0.1:8443 check=https ca={authority.file} interval=1"
         self.node = self.start_node("n0", ["--http", "127.0.0.1:4780", "--service", static])
-        printed = example("traefik-http").replace("known=true", "known=true&domain=example.com")
+        printed = example("traefik-http").replace("/v1/traefik", "/v1/traefik?domain=example.com")
         file = self.write(printed + TRAEFIK.format(authority=authority.file))
         self.start(traefik, f"--configFile={file.rename(self.folder / 'traefik.yml')}")
 

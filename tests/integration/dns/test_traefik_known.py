@@ -72,7 +72,8 @@ def fixture_site(request: pytest.FixtureRequest, node: Node,
         pytest.skip("Traefik is in conda-forge, and there is no micromamba here")
     site = Site(node)
     (tmp_path / "routers.yml").write_text(json.dumps(ROUTERS))
-    endpoint = node.url(URLS[request.param] + "&domain=a-long-name.test")
+    endpoint = node.url(URLS[request.param])
+    endpoint += ("&" if "?" in endpoint else "?") + "domain=a-long-name.test"
     with subprocess.Popen([
         traefik, f"--entryPoints.web.address=127.0.0.1:{site.port}",
         f"--providers.file.filename={tmp_path}/routers.yml", "--global.checkNewVersion=false",

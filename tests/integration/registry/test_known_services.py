@@ -54,9 +54,19 @@ def test_service_that_never_came_back_is_missing(cluster: Cluster, tmp_path: pat
     wait_expected(cluster, {"billing": 0})
 
 
+def test_traefik_keeps_a_service_whose_last_instance_has_stopped(cluster: Cluster) -> None:
+    """Traefik would drop the service's routers, and give their requests to other routers."""
+    node, = cluster.start(1)
+    start_instance(node, "api-1", "api")
+    wait_expected(cluster, {"api": 0})
+    stop_instance(node, "api-1")
+    assert node.get("/v1/traefik").json() == {
+        "http": {"services": {"api": {"loadBalancer": {"servers": []}}}}}
+
+
 def test_existing_programs_get_no_new_rows(node: Node) -> None:
-    paths = ["/v1/services", "/v1/archetypes", "/v1/traefik", "/v1/prometheus", "/v1/peers",
-             "/discover"]
+    paths = ["/v1/services", "/v1/archetypes", "/v1/traefik?known=false", "/v1/prometheus",
+             "/v1/peers", "/discover"]
 
     def outputs() -> Any:
         bodies = [node.get(path).json() for path in paths]
