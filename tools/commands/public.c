@@ -101,7 +101,7 @@ const struct command command_public = {
         "  --agree-tos      accept the certificate authority's terms of service\n"
         "  --can PERMISSION what visitors may do; may be repeated (`aurora help token`). The\n"
         "                   default is read, register, send, rooms and signalling: anybody can\n"
-        "                   register, and list or take over the peers that are no services\n"
+        "                   register, and list the peers that are no services\n"
         "  --publish NAMES  let visitors see these services on all hosts, as in web,api-*. By\n"
         "                   default, all are hidden. `up` refuses a cluster with peers that are\n"
         "                   no services, unless this names their archetypes too\n"
