@@ -76,6 +76,7 @@ static void control_status(struct daemon *daemon, struct buffer *answer)
     writer_put_number(&json, "epoch", status.epoch);
     writer_put_string(&json, "http_url", daemon->http_options.http_url);
     writer_put_number(&json, "orphan_grace_s", daemon->config->orphan_grace_ms / 1000);
+    writer_put_number(&json, "stranded_messages", drain_stranded(&daemon->drain));
     drain_put(&daemon->drain, &json);
     writer_object_close(&json);
     writer_end(&json);

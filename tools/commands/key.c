@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "crypto/hex.h"
@@ -45,6 +46,20 @@ static enum exit_status key_save(const char *path, const char *text)
     return is_saved ? EXIT_DONE : EXIT_REFUSED;
 }
 
+/* With the usual umask, `aurora key new > keys` would make every local user an administrator. A
+ * file that already has keys keeps its mode, because a running node may depend on it. */
+static void key_output_protect(void)
+{
+    struct stat about;
+    if (fstat(STDOUT_FILENO, &about) != 0 || !S_ISREG(about.st_mode) || about.st_size > 0 ||
+        (about.st_mode & S_IROTH) == 0)
+        return;
+    if (fchmod(STDOUT_FILENO, about.st_mode & S_IRWXU) != 0)
+        output_say(
+            "WARNING: every user can read the key's file, and its mode cannot be changed: %s",
+            strerror(errno));
+}
+
 static enum exit_status key_run_new(const struct request *request)
 {
     uint8_t key[SEAL_KEY_BYTES];
@@ -58,6 +73,8 @@ static enum exit_status key_run_new(const struct request *request)
     key_wipe(key, sizeof key);
     const char *path = request_option(request, "file");
     enum exit_status status = EXIT_DONE;
+    if (path == NULL)
+        key_output_protect();
     if (path != NULL)
         status = key_save(path, text);
     else if (request->wants_json)
@@ -233,7 +250,7 @@ const struct command command_key = {
         "`aurora key status` queries every node through the cluster, and prints the next step. It\n"
         "shows only the fingerprints of keys.\n"
         "\n"
-        "example: (umask 077; aurora key new > cluster.key)",
+        "example: aurora key new --file cluster.key",
     .options = "file ",
     .words_min = 1,
     .words_max = 1,

@@ -25,7 +25,8 @@
 struct reset {
     const char *data;
     bool purges;
-    char backup[48]; /* name of the folder in `data` that receives the old data */
+    char backup[48];          /* name of the folder in `data` that receives the old data */
+    long long stranded_count; /* queued messages of which the running node has the only copy */
 };
 
 /* --- The data directory --- */
@@ -142,13 +143,17 @@ static void plan_show(const struct reset *reset, const json_t *report)
         printf("  keep:     the cluster's key, as " SERVICE_KEYS ".%s\n", reset->backup);
     if (service_line(report, "http") != NULL)
         puts("  keep:     the HTTP port open at the `http` addresses in " SERVICE_CONFIG);
+    if (reset->stranded_count > 0)
+        printf("  abandon:  %lld queued %s that no other node has; let the recipients read first\n",
+               reset->stranded_count, reset->stranded_count == 1 ? "message" : "messages");
 }
 
 static bool is_confirmed(const struct request *request, const struct reset *reset)
 {
     char answer[16] = "";
+    bool loses_data = reset->purges || reset->stranded_count > 0;
     fflush(stdout);
-    if (request_option(request, "yes") != NULL || (!isatty(STDIN_FILENO) && !reset->purges))
+    if (request_option(request, "yes") != NULL || (!isatty(STDIN_FILENO) && !loses_data))
         return true;
     if (isatty(STDIN_FILENO)) {
         fputs("Continue? [y/N] ", stderr);
@@ -281,7 +286,8 @@ static enum exit_status run_reset(const struct request *request)
 {
     if (request_option(request, "template") != NULL)
         return reset_template(request);
-    struct reset reset = {request->data, request_option(request, "purge") != NULL, ""};
+    struct reset reset = {.data = request->data,
+                          .purges = request_option(request, "purge") != NULL};
     bool is_service = reset.data != NULL && strcmp(reset.data, SERVICE_DATA) == 0;
     /* Any other directory may contain files that are not the node's. */
     if (reset.data != NULL && !is_service && !local_is_own_folder(reset.data))
@@ -296,6 +302,8 @@ static enum exit_status run_reset(const struct request *request)
     if (is_service ? new_node_cluster_line(report) == NULL
                    : reset.data == NULL || access(config, F_OK) != 0)
         return reset_again(request, &reset);
+    json_auto_t *running = control_look(reset.data, "status");
+    reset.stranded_count = json_integer_value(json_object_get(running, "stranded_messages"));
     backup_name(&reset);
     plan_show(&reset, report);
     if (!is_confirmed(request, &reset))
@@ -318,7 +326,8 @@ const struct command command_reset = {
         "\n"
         "  --purge          delete the old key and data, and all earlier backups\n"
         "  --template       like --purge, but stop the node, so that the machine can be cloned\n"
-        "  --yes            skip the confirmation; required for --purge without a terminal\n"
+        "  --yes            skip the confirmation. Without a terminal, it is required for\n"
+        "                   --purge, and if the node has the only copy of a queued message\n"
         "\n"
         "example: sudo aurora reset",
     .options = "",

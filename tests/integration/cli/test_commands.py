@@ -192,6 +192,37 @@ def test_invited_node_joins_and_is_reset(cluster, pair, tmp_path):
     assert not (own / "keys").exists()
 
 
+def test_reset_abandons_queued_messages_only_with_consent(cluster, pair, tmp_path):
+    own = tmp_path / ".local/share/aurora"
+    *_, invitation = aurora(pair[0], "invite").split()
+    harness.aurora("accept", invitation, "--data", own)
+    cluster.options, cluster.folder = [], own.parent
+    new = cluster.add("aurora", ["--config", str(own / "node.conf")], seeds=[])
+    cluster.wait_all_alive()
+    token = aurora_json(new, "register kai")["lease_token"]
+    aurora(new, f"deregister kai --lease-token {token}")
+    assert aurora_json(new, "send kai invoice")["state"] == "waiting"
+    reset = [AURORA, "reset", "--data", own]
+    env = harness.environment(XDG_DATA_HOME=f"{own.parent}/")
+    refused = harness.ended(*reset, env=env, input="")
+    assert (refused.returncode, new.is_running()) == (3, True)
+    assert "1 queued message" in refused.stdout
+    harness.run(*reset, "--yes", env=env, input="")
+    assert new.process.wait(TIMEOUT_S) == 0
+
+
+@pytest.mark.parametrize("script, mode", [
+    ("umask 022; KEY >keys", 0o600),
+    ("umask 002; KEY --json >keys", 0o600),
+    ("umask 027; KEY >keys", 0o640),
+    ("umask 022; echo >keys; KEY >>keys", 0o644),  # a running node may need to read that file
+])  # fmt: skip
+def test_new_key_file_is_not_readable_by_everybody(tmp_path, script, mode):
+    harness.run("sh", "-c", script.replace("KEY", f"{AURORA} key new"), cwd=tmp_path)
+    assert (tmp_path / "keys").stat().st_mode & 0o777 == mode
+    assert re.search("[0-9a-f]{64}", (tmp_path / "keys").read_text())
+
+
 @uses("uninstall")
 def test_uninstall_runs_the_script_of_the_installation(tmp_path):
     """The real script needs root and an installed machine, as in packaging/test_installing.py."""
