@@ -39,7 +39,8 @@ IN_TYPES = [
     (TYPES, "readonly memberId: string;", "readonly memberId: number;", "memberId: is string"),
     (TYPES, "label?: string): void;", "label: string): void;",
      "addStream: parameter 2 is published as required"),
-    (TYPES, "request(data: unknown,", "request(data: string,", "request: parameter 1 is unknown"),
+    (TYPES, "request(data: unknown, options?: RequestOptions",
+     "request(data: string, options?: RequestOptions", "request: parameter 1 is unknown"),
     (TYPES, "interface TransferMethods {", "interface TransferMethods { flush(): void;",
      "flush: is published, but not implemented"),
 ]
