@@ -4,6 +4,7 @@ between two browsers that have no direct path."""
 
 from __future__ import annotations
 
+import json
 import re
 import shlex
 from typing import Any, Iterator
@@ -47,6 +48,17 @@ def wait_for_offers(seeder: Page) -> None:
                TIMEOUT_S, "the seeder's offers")  # fmt: skip
 
 
+def wait_until_offers_are_sent(page: Page) -> None:
+    """Trystero dates an offer once it has its candidates. One that is still gathering them with
+    old credentials would thus look new after the next sleep. Each offer has one data channel."""
+    def are_sent() -> bool:
+        offer_count, sent = page.evaluate("[seen.channelCount, seen.sent]")
+        return offer_count == len({offer["offer_id"] for text in sent
+                                   for offer in json.loads(text).get("offers", ())})  # fmt: skip
+
+    wait_until(are_sent, TIMEOUT_S, "the page has sent all its offers")
+
+
 def meet(site: Site, recipe: str, script: str) -> tuple[Page, Page, str]:
     """Returns two pages that have exchanged data, and the first one's ID. That page can send no
     UDP, so it depends on its own credentials."""
@@ -68,8 +80,10 @@ def test_a_new_page_reaches_one_that_outlived_sleep_and_a_restart(site: Site, re
     old_usernames = set(first.evaluate("seen.usernames"))
     assert old_usernames
     second.close()
-    for _ in range(2):  # the second sleep makes Trystero discard an offer from before the renewal
-        first.wait_renewed(SLEEP_MS)
+    first.wait_renewed(SLEEP_MS)
+    if recipe == "trystero-torrent":
+        wait_until_offers_are_sent(first)
+    first.wait_renewed(SLEEP_MS)  # makes Trystero discard an offer from before the first renewal
     if recipe == "webtorrent":  # shortens its random delay of up to five minutes
         first.evaluate("{ const { random } = Math; Math.random = () => random() / 100; } null")
     with node_stopped(site):

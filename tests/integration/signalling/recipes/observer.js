@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* observer.js - runs in a page before its recipe, and records what the page does */
-const seen = { lines: [], errors: [], connections: [], usernames: [], sent: [] };
+const seen = { lines: [], errors: [], connections: [], usernames: [], sent: [], channelCount: 0 };
 globalThis.seen = seen;
 
 console.log = console.warn = (...words) => seen.lines.push(words.join(' '));
@@ -11,6 +11,12 @@ const { send } = WebSocket.prototype;
 WebSocket.prototype.send = function recordAndSend(message) {
   seen.sent.push(String(message));
   send.call(this, message);
+};
+
+const { createDataChannel } = RTCPeerConnection.prototype;
+RTCPeerConnection.prototype.createDataChannel = function countAndCreate(...parameters) {
+  seen.channelCount += 1;
+  return createDataChannel.apply(this, parameters);
 };
 
 /* Records the TURN usernames of the connections that have worked. Each renewal changes them. */
