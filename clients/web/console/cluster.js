@@ -17,6 +17,8 @@ const AGAIN_MAX_MS = 10000; /* maximum retry delay */
 const WITHIN_MS = 8000;
 /* No problem lasts this long, so the route does not return 503, which browsers log as an error. */
 const PROBLEM_AGE_S = 2 ** 32 - 1;
+/* The history is large, so only a change of this share of the peers reloads it ahead of time. */
+const PEERS_CHANGE_SHARE = 0.1;
 const OTHERS_MAX = 8; /* maximum number of other nodes to poll */
 
 /* Browsers keep the timings of 250 requests. The console never reads them, so keep none. */
@@ -132,6 +134,7 @@ export class Cluster {
   #recorded = [];
   #timer = 0;
   #failures = 0;
+  #roughPeerCount = 0;
   #differences = new Differences();
   /** @type {Map<string, {at: number, cause: any, isBusy: boolean}>} the last load of each kind */
   #loads = new Map();
@@ -219,7 +222,9 @@ export class Cluster {
     const states = this.members
       .map(({ id, state, epoch, storage }) => `${id} ${state} ${epoch} ${storage}`).join();
     const orphans = homes.filter(({ standing }) => standing === 'gone').map(({ peers }) => peers);
-    this.#refresh('history', `${states} ${this.seconds}`, async () => {
+    if (Math.abs(this.status.peers - this.#roughPeerCount) > PEERS_CHANGE_SHARE * this.status.peers)
+      this.#roughPeerCount = this.status.peers;
+    this.#refresh('history', `${states} ${this.seconds} ${this.#roughPeerCount}`, async () => {
       this.history = await ask(`v1/history?seconds=${this.seconds}`);
       this.#findOutages();
     });

@@ -258,24 +258,34 @@ function outagesFor({ outages, status }) {
   return outages.length > 0 ? outages : [{ from: -Infinity, to: timeOf(status.started_at) }];
 }
 
-/** Draws the figure. If nothing has changed, returns an empty element that morph() ignores.
+/* morph() finds a card by its class and label, so the empty one must have both, too. */
+function activityCard(version, beside, ...content) {
+  const made = card('Activity', beside, ...content);
+  made.dataset.same = version;
+  return made;
+}
+
+/** Draws the figure. If nothing has changed, returns an empty card that morph() ignores.
  * @param {import('./cluster.js').Cluster} cluster */
 export function drawFigure(cluster) {
   const { seconds } = cluster.history;
   /* Only the events tell how much time each sample covers. */
   const known = cluster.lacksEvents ? [] : cluster.history.samples;
   const last = known.at(-1)?.time ?? '';
+  const { peers } = cluster.status;
   if (!figure.isChosen) figure.range = known.length * seconds * 1000 > HOUR_MS ? 'day' : 'hour';
   const states = cluster.members.map(({ name, state }) => `${name} ${state}`).join();
-  const version = `${figure.range} ${last} ${cluster.events.length} ${states}`;
+  const version = `${figure.range} ${last} ${peers} ${cluster.events.length} ${states}`;
   if (version === figure.version && document.getElementById('scrub'))
-    return make('section', { 'data-same': version });
+    return activityCard(version, []);
   const { samples, from, to } = fitted({ seconds, samples: known }, outagesFor(cluster),
                                        RANGES[figure.range].ms);
+  /* The history is loaded less often than the status, which gives the headline its number. */
+  if (samples.length > 0) samples.at(-1).peers = peers;
   const place = (ms) => Math.max(0, (ms - from) / (to - from));
   const slots = samples.map((sample) => ({ left: place(sample.from), right: place(sample.to) }));
   Object.assign(figure, { version, samples, slots });
-  const whole = card('Activity', [
+  return activityCard(version, [
     rangeButtons(),
     make('button', { type: 'button', class: 'quiet', id: 'save-csv' }, 'Save as CSV'),
   ], make('div', { class: 'time' }, ...peersRow(samples), ...nodesRow(cluster, from, to),
@@ -292,8 +302,6 @@ export function drawFigure(cluster) {
                           value: String(samples.length - 1),
                           'aria-label': 'Show the values at an earlier time' }),
           make('div', { class: 'cross', id: 'cross', hidden: '' })));
-  whole.dataset.same = version;
-  return whole;
 }
 
 /* --- Reading values off ---------------------------------------------------------------------- */

@@ -21,6 +21,11 @@ def test_the_console_shows_what_happened(browser, cluster):  # noqa: F811
     browser.run("a_failing_peer_without_an_archetype_needs_action", cluster)
 
 
+def test_the_activity_card_stays_and_agrees_with_the_headline(browser, cluster):  # noqa: F811
+    cluster.start(1)
+    browser.run("the_activity_card_stays_and_agrees_with_the_headline", cluster)
+
+
 def test_restored_peers_are_not_registrations(cluster):
     """n1 returns after n0 has stopped waiting for it."""
     cluster.options = ["--join-wait", "1"]

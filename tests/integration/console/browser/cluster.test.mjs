@@ -80,6 +80,16 @@ test('views_that_differ_are_reported_2_s_after_the_10_s_that_rule_out_a_delay', 
   assert.equal(cluster.differing[0]?.id, 'blue');
 });
 
+test('the_history_follows_the_number_of_peers_without_a_request_for_each_change', async (t) => {
+  const peersAt = (now) => (now < 5000 ? 230 + Math.floor(now / 1000) : 0);
+  const says = (_, now) => ({ peers: peersAt(now), samples: [{ peers: peersAt(now), at: now }] });
+  const { cluster, runUntil } = consoleWith(t, { headersMs: 100, bodyMs: 100, says });
+  await runUntil(4900);
+  assert.ok(cluster.history.samples[0].at < 1000);
+  await runUntil(5900);
+  assert.equal(cluster.history.samples[0].peers, 0);
+});
+
 /** Returns the lasting differences that the console finds when it compares two nodes every 10 s.
  * The log of one home node keeps changing. For a second log, `homeAt(node, round)` gives the
  * version and number of peers that node 0 or 1 has. */

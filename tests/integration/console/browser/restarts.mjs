@@ -54,3 +54,28 @@ export async function a_failing_peer_without_an_archetype_needs_action(visit) {
   await page.reload();
   await page.getByText('1 peer is in maintenance.').waitFor();
 }
+
+export async function the_activity_card_stays_and_agrees_with_the_headline(visit) {
+  const { n0 } = visit.nodes;
+  const ids = Array.from({ length: 30 }, (_, at) => `web-${at}`);
+  for (const id of ids)
+    await fetch(`${n0}/register`, { method: 'POST', body: JSON.stringify(
+      { peer_id: id, address: '192.0.2.7', port: 9000, archetypes: ['web'], ttl_seconds: 600 }) });
+  const page = await visit.console('n0');
+  await page.locator('[data-of="peers"]').getByText('30').waitFor();
+  await page.evaluate(() => {
+    const view = document.getElementById('view');
+    const seen = globalThis.seen = new Set();
+    new MutationObserver(() => seen.add(`${/lists (\d+) peer/.exec(view.textContent)?.[1]} ${
+      view.querySelector('[data-of="peers"]')?.textContent}`))
+      .observe(view, { childList: true, characterData: true, subtree: true });
+  });
+  for (let polls = 0; polls < 3; polls++) await page.waitForResponse('**/v1/status');
+  for (const [some, left] of [[ids.slice(0, 1), 29], [ids.slice(1), 0]]) {
+    for (const id of some) await fetch(`${n0}/v1/peers/${id}`, { method: 'DELETE' });
+    await page.getByText(`and lists ${left} peers`).waitFor();
+  }
+  const seen = await page.evaluate(() => [...globalThis.seen]);
+  assert.deepEqual(seen.filter((pair) => !/^(\d+) \1$/.test(pair)), [], 'headline and total');
+  await page.locator('[data-of="archetype web"]').getByText('30').waitFor({ state: 'detached' });
+}
