@@ -119,5 +119,6 @@ export function siteCards({ members, warnings }) {
          ...(named ? [make('b', {}, `Not included: ${named} (no response, or an older release). `)]
            : []),
          'Each page uses a stream, as does any other WebSocket or event stream. Callers report ',
-         'their own calls, so visitors can forge those counts.'))];
+         'their own calls, so visitors can forge those counts. A node that crashes loses the ',
+         'counts of its last minute.'))];
 }
