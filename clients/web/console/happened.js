@@ -58,22 +58,28 @@ const PLAIN = new Set(['member.alive', 'member.left', 'member.accused', 'home.go
 
 /* The node's texts often begin with a verb, because the log prints a name before them. */
 function withSubject({ text, peer_id: id }) {
-  const hasNone = /^(is|was|has|does|did|cannot|can|may|answered) /.test(text);
+  const hasNone = /^(is|was|has|does|did|cannot|can|may|answered|stopped) /.test(text);
   return hasNone ? `the ${id ? 'peer' : 'node'} ${text}` : text;
 }
 
-/* Events whose text may give advice, and those that end their cause. */
-const TROUBLES = /^(member\.dead|node\.(address_gone|no_route|forbidden|unheard)|cut_off|alone)$/;
-const ENDINGS = /^(member\.(alive|left|forgotten)|node\.(well|started))$/;
+/* A node's reports about its own connection. It has one such trouble at a time. */
+const OWN_TROUBLES = /^(node\.(address_gone|no_route|forbidden|unheard)|cut_off|alone)$/;
+
+/* Returns true if a later event about the same node ends a trouble. A node that the others cannot
+ * hear keeps declaring itself alive, so only a new epoch shows that it has restarted. */
+function endsTrouble(trouble, { event, epoch }) {
+  if (trouble.event === 'member.dead') return /^member\.(alive|left|forgotten)$/.test(event);
+  if (event === 'member.alive') return epoch !== trouble.epoch;
+  return event === 'node.well' || (OWN_TROUBLES.test(event) && event !== trouble.event);
+}
 
 /** Returns the events, without the advice and consequences of those whose cause has ended. A node
  * puts these after the first sentence or a semicolon.
  * @param {any[]} events in any order */
 export function withoutOldAdvice(events) {
-  const endings = events.filter(({ event }) => ENDINGS.test(event));
   return events.map((one) => {
-    const hasEnded = TROUBLES.test(one.event)
-      && endings.some(({ node, time }) => node === one.node && time > one.time);
+    const hasEnded = (one.event === 'member.dead' || OWN_TROUBLES.test(one.event)) && events.some(
+      (later) => later.node === one.node && later.time > one.time && endsTrouble(one, later));
     return hasEnded ? { ...one, text: one.text?.split(/[.;] /)[0] } : one;
   });
 }

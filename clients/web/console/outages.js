@@ -9,12 +9,11 @@ import { clock, duration, timeOf } from '../pages/words.js';
  * usually has no beginning, and ends with the node's earliest known start. */
 
 /** Returns the node's outages, oldest first.
- * @param {string} name @param {any[]} events @param {{time: string}[]} samples
+ * @param {string} name @param {any[]} events in the order in which the node recorded them
+ * @param {{time: string}[]} samples
  * @param {{until: string}[]} groups events about peers
  * @returns {Outage[]} */
 export function outagesOf(name, events, samples, groups = []) {
-  const recorded = [...events.map(({ time }) => time), ...groups.map(({ until }) => until)]
-    .map((time) => timeOf(time));
   const signs = [...events.filter(({ node }) => node === name), ...samples]
     .sort((a, b) => timeOf(a.time) - timeOf(b.time));
   const outages = /** @type {Outage[]} */ ([]);
@@ -22,9 +21,13 @@ export function outagesOf(name, events, samples, groups = []) {
   let run = null;
   let hasLeft = false;
   let pausedAt = null;
-  for (const { time, event, epoch } of signs) {
+  for (const sign of signs) {
+    const { time, event, epoch } = sign;
     if (event === 'member.alive' && epoch !== run) {
-      /* Events about others also show that the node ran. The epoch is the next run's start. */
+      /* Events about others also show that the node ran, but only those that it recorded before
+       * this start: it backdates a death that it learns of afterwards. The epoch is the start. */
+      const recorded = [...events.slice(0, events.indexOf(sign)).map((one) => timeOf(one.time)),
+                        ...groups.map(({ until }) => timeOf(until))];
       const startedAt = Math.min(timeOf(time), epoch * 1000);
       if (run !== null) from = Math.max(from, ...recorded.filter((ms) => ms < startedAt));
       outages.push({ from, to: timeOf(time), cause: hasLeft ? 'stop' : 'crash' });

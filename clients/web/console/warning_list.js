@@ -16,6 +16,10 @@ import { count, duration } from '../pages/words.js';
 /** @typedef {import('./warnings.js').Warning & {key: string, names: string[], minutes: number}}
  * Sighting a warning, the nodes that have logged it, and how long ago the last one did */
 
+/* Warnings whose cause is in the list of problems for as long as it lasts. */
+const LISTED_EVENTS = ['service.problem', 'conflict.name', 'token.expiring', 'token.expired',
+                       'deletions.quota'];
+
 /** Returns true if the cluster shows that the cause of a warning is over. warnings.js has already
  * dropped those that the reporting node's own status refutes.
  * @param {Cluster} cluster @param {import('./warnings.js').Warning} warning @returns {boolean} */
@@ -25,7 +29,7 @@ export function isOver({ members, problemList }, warning) {
   if (state)
     return !members.some((one) => one.id.startsWith(`${fields.id}`) && one.state === state);
   const { problems, complete, truncated } = problemList;
-  return ['service.problem', 'conflict.name'].includes(event) && Boolean(complete) && !truncated
+  return LISTED_EVENTS.includes(event) && Boolean(complete) && !truncated
     && !repeatsProblem(problems, '', warning);
 }
 
@@ -99,7 +103,8 @@ export function warningsCard(cluster, members, most = Infinity, problems = []) {
   const isKnown = members.some((member) => warnings.of(member).list);
   const more = all.length - items.length;
   const made = card(
-    'Recent warnings and errors', [muted('the latest of each event in 24 hours')],
+    'Recent warnings and errors',
+    [muted('the latest of each event in 24 hours; the cause may be over')],
     items.length ? make('ol', { class: 'events warnings' }, ...items)
       : make('p', { class: 'muted' }, isKnown ? 'None.' : ''),
     ...(more ? [make('p', { class: 'note' }, make('a', { href: '#nodes' },

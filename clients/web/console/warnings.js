@@ -18,12 +18,15 @@ const REPORT_FRESH_MS = 5000;
 const NO_WARNINGS_FIELD = 'releases before 1.7.0 have them only in their log';
 
 /** @typedef {{storage?: string, trouble?: object|null, compatible?: boolean, too_old?: boolean,
+ *   slow_disk?: boolean, synced?: boolean,
  *   homes: {state: string, equivocating?: boolean}[]}} NodeState part of GET /v1/status */
 
 /** For warnings about a lasting state, whether the node's status shows that the state has ended.
  * @type {[RegExp, (status: NodeState) => boolean|undefined][]} */
 const ENDS = [
   [/^store\.write_failed$/, ({ storage }) => storage === 'ok'],
+  [/^store\.slow$/, ({ slow_disk: isSlow }) => isSlow === false],
+  [/^join\.failed$/, ({ synced, trouble }) => synced && !trouble],
   [/^(alone|cut_off|node\.(alone|address_gone|no_route|forbidden|unheard))$/,
    ({ trouble }) => !trouble],
   [/^log\.diverged$/, ({ homes }) => !homes.some(({ state }) => state === 'diverged')],

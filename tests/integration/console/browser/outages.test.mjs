@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 /* outages.test.mjs - tests the lanes, rates and warnings that the console shows after restarts */
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { fitted } from '../../../../clients/web/console/figure.js';
-import { toldLately } from '../../../../clients/web/console/happened.js';
+import { toldLately, withoutOldAdvice } from '../../../../clients/web/console/happened.js';
 import { livesOf } from '../../../../clients/web/console/lives.js';
 import { outagesOf, withOutages } from '../../../../clients/web/console/outages.js';
 import { isOver } from '../../../../clients/web/console/warning_list.js';
@@ -81,6 +82,11 @@ test('a_crash_follows_everything_that_the_node_recorded_in_that_run', () => {
   assert.deepEqual(crash([start(8, 'b'), { ...start(8), ...at(9) }], []), [1, 9]);
 });
 
+test('a_death_that_the_node_learns_of_later_does_not_shorten_its_outage', () => {
+  const events = [start(0), stop(1), start(9), { ...stop(6, 'member.dead'), node: 'b' }];
+  assert.equal(minuteOf(outagesOf('a', events, []).at(-1).from), 1);
+});
+
 test('a_past_event_gives_advice_only_until_its_cause_ends', () => {
   const dead = { ...stop(5, 'member.dead'),
                  text: 'was declared dead. Restart it; its peers are orphaned' };
@@ -93,6 +99,31 @@ test('a_past_event_gives_advice_only_until_its_cause_ends', () => {
                'The node was declared dead.');
   assert.match(textOf(cut), /Check the network/);
   assert.equal(textOf(cut, stop(6, 'node.well')), 'This node is cut off.');
+});
+
+test('a_node_that_refutes_its_death_is_still_unheard', () => {
+  const own = (minute, event) => ({ ...start(0), ...at(minute), event });
+  const unheard = { ...own(5, 'node.unheard'), text: 'is not heard. Compare its keys' };
+  const hasAdvice = (later) => /Compare/.test(withoutOldAdvice([unheard, later])[0].text);
+  assert.deepEqual([own(6, 'member.alive'), own(6, 'node.unheard')].map(hasAdvice), [true, true]);
+  assert.deepEqual([start(6), own(6, 'node.well'), own(6, 'node.no_route')].map(hasAdvice),
+                   [false, false, false]);
+});
+
+test('the_nodes_own_texts_lose_their_advice_and_no_fact', () => {
+  const source = ['observability/trouble.c', 'cluster/view/member_event.c']
+    .map((file) => readFileSync(new URL(`../../../../node/${file}`, import.meta.url), 'utf8'))
+    .join('').replace(/"\s+"/g, '');
+  const found = [...source.matchAll(/LOG_LEVEL_WARNING, "([^"]+)",(?: "[^" ]+",)?\s+"([^"]+)"/g)];
+  assert.ok(found.length >= 11);
+  const advice = 'Restart|Restore|Check|Allow|Compare|its peers are orphaned';
+  for (const [, event, text] of found) {
+    const events = [{ ...start(0), ...at(5), event, text }, start(6)];
+    const [{ text: kept }] = withoutOldAdvice(events);
+    assert.doesNotMatch(kept, new RegExp(advice));
+    assert.match(text.slice(kept.length), new RegExp(`^($|[.;] (${advice}))`));
+    assert.doesNotMatch(toldLately({ events, groups: [] })[1].text.join(''), /^(Is|Was|Stopped) /);
+  }
 });
 
 test('a_warning_ends_with_its_cause', () => {
@@ -112,4 +143,23 @@ test('a_warning_ends_with_its_cause', () => {
   };
   assert.equal(left({ storage: 'failing', trouble: { name: 'cut-off' } }), 2);
   assert.equal(left({ storage: 'ok', trouble: null }), 0);
+});
+
+test('a_warning_does_not_outlast_what_the_node_reports_about_its_cause', () => {
+  const isShown = (event, status, problems = []) => {
+    const warnings = new Warnings(async () => {});
+    warnings.note({ id: 'a', warnings: [{ event }], ...status });
+    return warnings.of({ id: 'a', state: 'alive' }).list
+      .some((one) => !isOver({ members: [], problemList: { problems, complete: true } }, one));
+  };
+  for (const [event, during, after, problem] of [
+    ['store.slow', { slow_disk: true }, { slow_disk: false }],
+    ['join.failed', { synced: true, trouble: { name: 'alone' } }, { synced: true, trouble: null }],
+    ['join.failed', { synced: false, trouble: null }, { synced: true, trouble: null }],
+    ['token.expiring', {}, {}, 'token-ends'], ['token.expired', {}, {}, 'token-ends'],
+    ['deletions.quota', {}, {}, 'deletions-near-limit'],
+  ]) {
+    assert.ok(isShown(event, during, problem && [{ kind: 'node', status: problem }]), event);
+    assert.ok(!isShown(event, after), event);
+  }
 });
