@@ -98,7 +98,7 @@ def test_demo_and_its_suggested_commands_bypass_a_proxy(tmp_path: pathlib.Path) 
             try:
                 page = script.says("^Open this in two windows: +(.*)")
                 node = script.says("^Or try the web console: +(.*)/#try")
-                assert f"joinRoom('{node}'" in run("curl", "--noproxy", "*", "-fsS", page)
+                assert f"site = '{node}'" in run("curl", "--noproxy", "*", "-fsS", page)
                 script.says("^Or try these commands")
                 discover, watch, crash = [script.says("^  (.*)") for _ in range(3)]
                 assert "printer-1" in run("sh", "-c", discover, **options)
