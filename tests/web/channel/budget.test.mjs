@@ -240,7 +240,9 @@ testScene('the fullest channels drop unread messages beyond 64 MiB', async (scen
   for (const channel of channels) channel.onmessage = ({ data }) => channel.received.push(data);
   await advance(1000);
   const counts = channels.map(({ received }) => received.length);
-  assert.deepEqual([counts[0], counts.reduce((sum, count) => sum + count)], [1, 63]);
+  assert.deepEqual(counts.sort(), [0, 0, 1, 16, 16, 16]);
+  for (const { received, closeReason } of channels)
+    if (received.length === 0) assert.equal(closeReason.code, 'refused');
 });
 
 testScene('an exception while a frame is handled ends only its call', async (scene) => {

@@ -173,29 +173,59 @@ testCall('a delayed `close` spares the transfers of a channel with the same ID',
 
 /* --- Bounds ---------------------------------------------------------------------------------- */
 
-testCall('beyond the count, the oldest messages are dropped with one warning', async (call) => {
-  const texts = Array.from({ length: COUNT_MAX + 3 }, (_, i) => String(i));
-  call.arrive(...texts.slice(0, COUNT_MAX));
-  assert.equal(call.warnings.callCount(), 0);
-  call.arrive(...texts.slice(COUNT_MAX));
-  call.channel.onmessage = call.record;
-  call.arrive('newer');
+const TEXTS = Array.from({ length: COUNT_MAX }, (_, i) => String(i));
+const QUARTER = BYTES_MAX / 4;
+const LARGE =
+  ['x'.repeat(QUARTER), new ArrayBuffer(QUARTER), { size: QUARTER }, 'y'.repeat(QUARTER)];
+
+for (const [bound, most] of [['count', TEXTS], ['size', LARGE]]) {
+  testCall(`messages wait up to the ${bound}`, async (call) => {
+    call.arrive(...most);
+    call.channel.onmessage = call.record;
+    await call.advance();
+    assert.deepEqual([call.seen, call.warnings.callCount()], [most, 0]);
+  });
+
+  testCall(`beyond the ${bound}, a listener gets an error instead of a gap`, async (call) => {
+    const { channel, remote } = call;
+    call.arrive(...most, 'one too many', 'further');
+    channel.onmessage = call.record;
+    call.arrive('newer');
+    await call.advance(10000);
+    assert.deepEqual([call.seen, call.warnings.callCount()], [[], 1]);
+    for (const { readyState, closeReason } of [channel, remote])
+      assert.deepEqual([readyState, closeReason?.code], ['closed', 'refused']);
+  });
+}
+
+testCall('a program that never listens keeps its channel', async ({ channel, remote, ...call }) => {
+  call.arrive(...TEXTS, ...TEXTS);
+  await call.advance(10000);
+  remote.onmessage = call.record;
+  channel.send('still open');
   await call.advance();
-  assert.deepEqual(call.seen, [...texts.slice(3), 'newer']);
-  assert.equal(call.warnings.callCount(), 1);
+  assert.deepEqual([call.seen, call.warnings.callCount()], [['still open'], 1]);
 });
 
-testCall('beyond the size, the oldest messages are dropped with one warning', async (call) => {
-  const bytes = BYTES_MAX / 4;
-  const large = ['x'.repeat(bytes), new ArrayBuffer(bytes), { size: bytes }, 'y'.repeat(bytes)];
-  call.arrive(...large);
-  assert.equal(call.warnings.callCount(), 0);
-  call.arrive(large[1], 'last');
+testCall('a listener of a closed channel also learns of dropped messages', async (call) => {
+  call.arrive(...TEXTS, 'one too many');
+  call.remote.close();
+  await call.advance(10000);
   call.channel.onmessage = call.record;
   await call.advance();
-  assert.deepEqual(call.seen.map((data) => large.indexOf(data)), [2, 3, 1, -1]);
-  assert.equal(call.warnings.callCount(), 1);
+  assert.deepEqual([call.seen, call.channel.closeReason?.code], [[], 'refused']);
 });
+
+for (const limit of ['maxRetransmits', 'maxPacketLifeTime'])
+  testCall(`a channel with ${limit} drops its oldest messages, with one warning`, async (call) => {
+    call.channel[limit] = 0;
+    call.arrive(...TEXTS, 'a', 'b', 'c');
+    call.channel.onmessage = call.record;
+    call.arrive('newer');
+    await call.advance();
+    assert.deepEqual(call.seen, [...TEXTS.slice(3), 'a', 'b', 'c', 'newer']);
+    assert.deepEqual([call.channel.readyState, call.warnings.callCount()], ['open', 1]);
+  });
 
 /* --- Tracks ---------------------------------------------------------------------------------- */
 

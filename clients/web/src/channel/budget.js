@@ -12,7 +12,7 @@ const JSON_GROWTH = 32;
 /** The limit for JSON that the default `maxBytes` gives. A smaller `maxBytes` only caps it. */
 export const JSON_MAX_BYTES = 8 << 20;
 
-/** @typedef {{bytes: number, dropOldest: () => void}} Unread the held messages of one channel */
+/** @typedef {{bytes: number, drop: () => void}} Unread the held messages of one channel */
 
 /** Returns the size of the largest data to accept.
  * @param {{json: boolean}} header @param {number} maxBytes */
@@ -85,9 +85,9 @@ export class CallBudget {
     this.#unread[bytes > 0 ? 'add' : 'delete'](unread);
   }
 
-  /** Drops the oldest messages of the fullest channels, while the call holds too much. */
+  /** Drops messages of the fullest channels, while the call holds too much. */
   trimUnread() {
     while (this.#unreadBytes > UNREAD_MAX_BYTES)
-      [...this.#unread].reduce((most, one) => (one.bytes > most.bytes ? one : most)).dropOldest();
+      [...this.#unread].reduce((most, one) => (one.bytes > most.bytes ? one : most)).drop();
   }
 }

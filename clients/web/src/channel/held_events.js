@@ -3,6 +3,7 @@
  *
  * Browsers drop an event that has no listener. But an application may await a camera first, and
  * Chromium may fire `message` before `open`, when connect() has not returned the channel yet. */
+import { AuroraError } from '../base/error.js';
 
 /* A program that only sends never listens. These allow for a minute of 60 messages per second, and
  * for all that Chromium lets a sender buffer at once. */
@@ -10,6 +11,13 @@ const HELD_COUNT_MAX = 4096;
 const HELD_BYTES_MAX = 16 << 20;
 /* What an event takes besides its data, in the budget of its call. */
 const EVENT_BYTES = 512;
+/* Some WebRTC packages report this instead of null, for a channel without a limit. */
+const NO_LIMIT = 65535;
+const EXCESS = 'the messages that can wait for a listener';
+
+/** @param {Record<string, any>} channel */
+const isReliable = ({ maxRetransmits, maxPacketLifeTime }) =>
+  Math.min(maxRetransmits ?? NO_LIMIT, maxPacketLifeTime ?? NO_LIMIT) === NO_LIMIT;
 
 /** A character of a text counts as one byte.
  * @param {any} event
@@ -23,6 +31,9 @@ const captures = (options) => Boolean(typeof options === 'object' ? options?.cap
  * The rule: events wait until a listener is added, and then arrive as from a browser: in order, in
  * a task each, and before `close`. A listener with `once` takes only one, and the others wait.
  * If it is removed before that, it takes none.
+ *
+ * A reliable channel never delivers messages with a gap. If too many wait, it drops them and all
+ * further ones, and a listener then ends the call. So a program that only sends keeps its channel.
  *
  * @template {Event} E
  * @param {EventTarget & Record<string, any>} target @param {string} type
@@ -42,7 +53,7 @@ export function holdEvents(target, type, budget, defer, isObsolete) {
   let waiting = [];
   /* True from the first listener without `once`. */
   let wantsAll = false;
-  let heldBytes = 0, hasWarned = false;
+  let heldBytes = 0, hasWarned = false, hasGap = false;
 
   const isWanted = () => wantsAll || waiting.some(({ signal }) => !signal?.aborted);
   const isDue = () => held.length > 0 && isWanted();
@@ -54,13 +65,18 @@ export function holdEvents(target, type, budget, defer, isObsolete) {
     count();
     return event;
   };
-  const dropOldest = () => {
-    take();
+  const drop = () => {
+    hasGap = type === 'message' && isReliable(target);
+    do take(); while (hasGap && held.length > 0);
     if (!hasWarned)
-      console.warn(`aurora: ${budget.peerId}: no ${type} listener; dropping the oldest ${type}s`);
+      console.warn(`aurora: ${budget.peerId}: no ${type} listener; dropping ${type}s`);
     hasWarned = true;
   };
-  const unread = { bytes: 0, dropOldest };
+  const reportGap = () => {
+    if (target.readyState === 'open') budget.exceed(EXCESS);
+    target.closeReason ??= new AuroraError('refused', `${budget.peerId}: sent more than ${EXCESS}`);
+  };
+  const unread = { bytes: 0, drop };
   /** A stopped event stays stopped, so this dispatches a copy. @param {any} event */
   const repeat = (event) =>
     dispatchEvent.call(target, copy = new event.constructor(event.type, event));
@@ -82,12 +98,17 @@ export function holdEvents(target, type, budget, defer, isObsolete) {
     if (!once) wantsAll = true;
     else waiting = [...waiting.filter(({ signal }) => !signal?.aborted), once];
     count();
-    if (isDue()) defer(deliver);
+    if (hasGap) defer(reportGap);
+    else if (isDue()) defer(deliver);
   };
 
   /** @param {Event} event */
   const hold = (event) => {
     if (event === copy) return;
+    if (hasGap) {
+      if (isWanted()) event.stopImmediatePropagation();
+      return;
+    }
     if (held.length === 0 && isWanted()) {
       waiting.length = 0;
       return;
@@ -99,8 +120,7 @@ export function holdEvents(target, type, budget, defer, isObsolete) {
       event.stopImmediatePropagation();
       defer(deliver);
     }
-    while (!wantsAll && (held.length > HELD_COUNT_MAX || heldBytes > HELD_BYTES_MAX))
-      dropOldest();
+    while (!wantsAll && (held.length > HELD_COUNT_MAX || heldBytes > HELD_BYTES_MAX)) drop();
     count();
     budget.trimUnread();
   };
@@ -114,6 +134,7 @@ export function holdEvents(target, type, budget, defer, isObsolete) {
   add('close', delayClose);
   /* Polyfills for Node.js call the `on...` handlers from listeners that precede even those. */
   target.dispatchEvent = (event) => {
+    if (hasGap && event.type === type && isWanted()) return true;
     const intercept = isDue() && { [type]: hold, close: delayClose }[event.type];
     if (!intercept) return dispatchEvent.call(target, event);
     intercept(event);
