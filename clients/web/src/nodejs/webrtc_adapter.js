@@ -103,15 +103,23 @@ function adaptChannel(native, isSliced) {
   return channel;
 }
 
+/** Without a STUN server, werift would reveal the program's address and each call to Google's.
+ * It has no option against that. @param {any} native one of its connections */
+function removeDefaultStunServer(native) {
+  for (const { connection: agent } of native.iceTransports ?? [])
+    if (agent?.options && !agent.options.stunServer) agent.stunServer = undefined;
+}
+
 /** @param {any} native a new connection @returns {RTCPeerConnection} */
 function adaptConnection(native) {
   const isNodeDatachannel = PACKAGE_MEMBERS[0] in native;
   const isWrtc = isNode && PACKAGE_MEMBERS[1] in native;
+  const isWerift = PACKAGE_MEMBERS[2] in native;
   let earlyId = -1;
   const connection = standIn(native, CONNECTION_EVENTS, (event) => {
     event.channel &&= adaptChannel(event.channel, isWrtc);
   }, {
-    whyUnverifiable: PACKAGE_MEMBERS[2] in native ? WERIFT_FAULT : null,
+    whyUnverifiable: isWerift ? WERIFT_FAULT : null,
     /** @param {string} label @param {RTCDataChannelInit} [options] */
     createDataChannel(label, options = {}) {
       /* node-datachannel reports the ID 65535 for ever if a channel precedes the connection, and
@@ -129,7 +137,9 @@ function adaptConnection(native) {
     async setLocalDescription(description) {
       const create = native.signalingState === 'have-remote-offer' ? 'createAnswer' : 'createOffer';
       if (isNodeDatachannel) return;
-      await native.setLocalDescription(description ?? await native[create]());
+      const own = description ?? await native[create]();
+      if (isWerift) removeDefaultStunServer(native);
+      await native.setLocalDescription(own);
     },
   });
   return connection;
