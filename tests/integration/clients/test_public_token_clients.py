@@ -17,6 +17,7 @@ import requests
 from certificates import Authority
 from drivers import SOON_S, Driver, Make, Refusal, kept, new, record
 from harness import Cluster, Node, aurora, secret_file, wait_until
+from python_stage import tls_to
 
 pytestmark = pytest.mark.extended("needs Node.js")
 
@@ -46,8 +47,9 @@ def token(node: Node, *permissions: str) -> str:
 class Proxy:
     """A reverse proxy that reports `address` as the client's, and records the requests."""
 
-    def __init__(self, server: Any, node: Node, address: str = "192.0.2.1"):
+    def __init__(self, server: Any, node: Node, address: str = "192.0.2.1", key: str = ""):
         self.node, self.address = node, address
+        self._more = f"X-Api-Key: {key}\r\n" if key else ""  # as a public site adds it
         self.requests: list[str] = []
         self.server = server(self._relay)
         self.url = self.server.url
@@ -57,7 +59,8 @@ class Proxy:
         if line is None:
             return data
         self.requests.append(line[1].decode())
-        return line[0] + f"X-Forwarded-For: {self.address}\r\n".encode() + data[line.end():]
+        headers = f"X-Forwarded-For: {self.address}\r\n{self._more}"
+        return line[0] + headers.encode() + data[line.end():]
 
     def _relay(self, client: socket.socket, _server: Any) -> None:
         def pump(source: socket.socket, sink: socket.socket, change: Any) -> None:
@@ -143,6 +146,21 @@ def test_neighbour_at_the_same_address_cannot_take_the_peer(
     options, proxy = visitor(api_key=token(site, *PUBLIC)), Proxy(server, site)
     client = kept(make, [proxy.url], **options)
     neighbour = neighbours.create([proxy.url], **options)
+    for attempt in (neighbour.register, neighbour.deregister):
+        with pytest.raises(Refusal) as refused:
+            attempt()
+        assert refused.value.status in (401, 403)
+    assert record(site, client.peer_id)
+
+
+def test_visitor_without_a_token_is_protected_too(
+    site: Node, make: Make, server: Any, neighbours: Driver, authority: Authority
+) -> None:
+    proxy = Proxy(server, site, key=token(site, *PUBLIC))
+    url = f"https://127.0.0.1:{server(tls_to(proxy.url.removeprefix('http://'), authority)).port}"
+    options = visitor()
+    client = kept(make, [url], **options)
+    neighbour = neighbours.create([url], **options)
     for attempt in (neighbour.register, neighbour.deregister):
         with pytest.raises(Refusal) as refused:
             attempt()

@@ -87,6 +87,7 @@ class Life:
     groups: set[str] = field(default_factory=set)  # joined groups; these need no registered peer
     _is_used: bool = False  # keep a connection open even without a registered peer, for groups
     _is_saying: bool = False
+    _is_at_public_site: bool | None = None  # None until a node has been asked
     _is_in_block: bool = False
     listens: bool = False  # the program has, or has had, a callback for messages
     _said_role: tuple[bool, int] = (False, 0)  # _role() in the last registration
@@ -242,6 +243,7 @@ class Life:
             ended.set()
 
     async def _send_registration(self, connection: Connection | None, is_kept: bool) -> Message:
+        await self._find_public_site()
         listens, jobs = self._role(is_kept and connection is not None)
         words = await self._registration.words(KEPT_TTL_S if is_kept else None, jobs)
         self._address = words["address"]
@@ -267,9 +269,24 @@ class Life:
             self._registration.written.update(reports)
         return answer
 
+    async def _find_public_site(self) -> None:
+        """A public site's proxy adds a public token to requests that have none, so only the node
+        knows that we are a visitor. Such a site uses HTTPS, and other nodes are spared the request.
+        The original service's module keeps that service's unprotected leases."""
+        own, nodes = self._registration, self._nodes
+        if (self._is_at_public_site is not None or own.token or own.secret or own.always_has_address
+                or nodes.token.get() or not any(url.startswith("https:") for url in nodes.urls)):
+            return
+        try:
+            self._is_at_public_site = (await nodes.ask("GET", "/v1")).get("visitor") is True
+        except AuroraError as error:  # another kind of proxy may not pass this route on
+            if is_outage(error) or getattr(error, "status", 0) == 429:
+                raise
+
     async def with_token(self, ask: Callable[[str | None], Awaitable[Message]]) -> Message:
         """Sends a request with the lease's token, and returns the answer."""
-        return await ask(await self._registration.lease_token(self._nodes.token.is_public()))
+        is_visitor = self._is_at_public_site or self._nodes.token.is_public()
+        return await ask(await self._registration.lease_token(is_visitor))
 
     async def _answer(self, connection: Connection, kind: str, members: Message) -> Message:
         answer = connection.ask(kind, members)
