@@ -12,16 +12,25 @@
  *   & {resolve: (reply: unknown) => void, reject: (error: Error) => void}} Served
  */
 
+const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+
 let failedLoads = 0;
 
 /** @param {string} code @param {string} message */
 const errorOf = (code, message) => Object.assign(new Error(message), { code });
 
-/** @param {Uint8Array} bytes @param {string | undefined} json */
-const dataOf = (bytes, json) => (json === undefined ? bytes : JSON.parse(json));
+/** Refuses an integer that would arrive rounded. @param {string | undefined} text */
+function parse(text) {
+  if (text && /\d{16}/.test(text))
+    for (const [token] of text.matchAll(STRING_OR_NUMBER))
+      if (/^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token)))
+        throw errorOf('invalid', `JavaScript cannot represent the integer ${token}; send it as a ` +
+          'string or as bytes');
+  return text && JSON.parse(text);
+}
 
-/** @param {string | undefined} text */
-const parse = (text) => text && JSON.parse(text);
+/** @param {Uint8Array} bytes @param {string | undefined} json */
+const dataOf = (bytes, json) => (json === undefined ? bytes : parse(json));
 
 /** @param {string | undefined} text @param {AbortSignal} signal */
 const optionsOf = (text, signal) => ({ ...parse(text), signal });
@@ -45,7 +54,7 @@ export async function load(url) {
 
 /** @param {any} Client @param {string} options */
 export function createClient(Client, options) {
-  const client = new Client(JSON.parse(options)), { leaseToken } = client;
+  const client = new Client(parse(options)), { leaseToken } = client;
   /* The library discards its token with a lost lease, but the crate's token never changes. */
   client.on('unknown', () => { client.leaseToken = leaseToken; });
   client.startHeartbeat().catch(() => {}); /* each later call throws the same error */
@@ -55,7 +64,7 @@ export function createClient(Client, options) {
 /** The library keeps a change that no node has answered, but the crate keeps none that has failed.
  * @param {Client & Record<string, unknown>} client @param {string} text */
 export async function register(client, text) {
-  const changes = JSON.parse(text);
+  const changes = parse(text);
   const before = Object.fromEntries(Object.keys(changes).map((name) => [name, client[name]]));
   try {
     await client.register(changes);

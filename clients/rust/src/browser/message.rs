@@ -12,7 +12,7 @@ use wasm_bindgen::JsValue;
 pub enum Data {
     /// Bytes, such as a tensor.
     Bytes(Vec<u8>),
-    /// Any JSON value. As in JavaScript, integers are exact only up to 2^53.
+    /// Any JSON value. Sending an integer of 2^53 or more fails, and a received one is rounded.
     Json(Value),
 }
 
