@@ -42,7 +42,8 @@ export type AuroraErrorCode =
   | 'unknown-peer'
   /** The lease token or the peer's signature is missing or wrong (401, 403). */
   | 'forbidden'
-  /** The `peer_version` is not higher than the last one (409). */
+  /** The `peer_version` is not higher than the last one (409). For connect(): another tab or
+   * program has registered this client's ID later, and gets the answers. */
   | 'conflict'
   /**
    * The node rejected the request (see `status`), or the other peer does not accept connections.

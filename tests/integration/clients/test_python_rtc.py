@@ -731,3 +731,15 @@ async def test_a_stalled_loop_prints_no_error_of_a_consent_check():
     time.sleep(stun.RETRY_RTO)  # the stall
     await check
     assert not errors
+
+
+async def test_connect_names_a_newer_program_with_the_same_id(cluster):
+    [node] = cluster.start(1)
+    async with peers([node, node], "callee", "shared") as (callee, older):
+        await older.send("callee", "opens the WebSocket")
+        async with AsyncAuroraP2PClient(node.url(""), "shared", 0) as newer:
+            await newer.send("callee", "opens the WebSocket")
+            with pytest.raises(AuroraLinkError, match="shared") as caught:
+                await older.connect("callee")
+            assert caught.value.code == "conflict"
+        assert (await older.connect("callee")).is_open

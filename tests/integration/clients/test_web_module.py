@@ -104,7 +104,7 @@ def node_tests(name, cluster=None, nodes=0, options=""):
 
 
 @pytest.mark.parametrize("name", ["vectors", "errors", "nodes", "stream", "crowd", "old_nodes",
-                                  "sites"])
+                                  "sites", "rust_glue"])
 def test_without_nodes(name):
     node_tests(name)
 
@@ -129,6 +129,10 @@ def test_with_one_node(cluster, name):
 @pytest.mark.parametrize("name, nodes", [("peer_data", 0), ("node_data", 1), ("failures", 0)])
 def test_data_and_failed_jobs(cluster, name, nodes):
     node_tests(name, cluster, nodes)
+
+
+def test_tabs_with_one_id(cluster):
+    node_tests("shared_id", cluster, 2)
 
 
 def test_the_module_for_rooms(cluster):

@@ -26,6 +26,7 @@ from .admission import NOT_ADMITTED, is_refusal
 from .call import CLOSED, UNKNOWN_SESSION, Call
 from .call_reports import failure_report
 from .ice_servers import IceServers
+from .shared_id import conflict_text, is_id_shared
 from .transport import Transport
 
 # How long after its answer a session may search for a path, by the value of `relays`.
@@ -91,6 +92,8 @@ class Calls(Changing):
         self._refusals: dict[asyncio.Task[None], str] = {}  # with their recipients
         self._waiters: dict[tuple[str, bool], _Waiters] = {}
         self._is_closed = False
+        self._signal_count = 0
+        self._probing: asyncio.Task[None] | None = None
 
     async def wait(self, holds: Callable[[], Any], timeout_s: float) -> bool:
         """Waits until holds() is true. Returns false after the timeout."""
@@ -162,6 +165,8 @@ class Calls(Changing):
             check_verifiable(str(peer_id))
         waiters = self._waiters.setdefault((peer_id, verify), _Waiters(verify))
         waiters.count += 1
+        if not self.transport.is_sealed and (self._probing is None or self._probing.done()):
+            self._probing = spawn(self._fail_if_id_is_shared(), self._tasks)
         is_short = timeout is not None and timeout < SHORT_TIMEOUT_S
         opening = asyncio.ensure_future(self._connect(peer_id, waiters, is_short, options))
         try:
@@ -181,6 +186,15 @@ class Calls(Changing):
             waiters.count -= 1
             if waiters.count == 0:
                 self._stop_dialling(peer_id, verify)
+
+    async def _fail_if_id_is_shared(self) -> None:
+        own_id = self.transport.own_id()
+        # All libraries ignore a signal without a description.
+        probe = functools.partial(self.transport.send, own_id, {"session": ""})
+        if await is_id_shared(lambda: self._signal_count, probe):
+            for call in [call for calls in self._calls.values() for call in calls]:
+                if not call.is_incoming and not call.is_answered:
+                    call.end(AuroraLinkError(conflict_text(own_id), "conflict"), CLOSED)
 
     async def _connect(
         self, peer_id: str, waiters: _Waiters, is_short: bool, options: Mapping[str, Any]
@@ -247,6 +261,9 @@ class Calls(Changing):
     def _stop_dialling(self, peer_id: str, verify: bool) -> None:
         if dialling := self._waiters.pop((peer_id, verify)).dialling:
             dialling.cancel()
+        if self._probing is not None and not self._waiters:
+            self._probing.cancel()
+            self._probing = None
         for call in self._with_peer(peer_id):
             if not call.is_incoming and not call.has_opened and call.needs_verified == verify:
                 call.end(reason=CLOSED)
@@ -266,6 +283,7 @@ class Calls(Changing):
 
     def receive(self, sender: str, signal: Signal) -> None:
         """Handles a signalling message from another peer. An exception ends at most its call."""
+        self._signal_count += 1
         if not isinstance(session := signal.get("session"), str) or len(session) > SESSION_MAX:
             return
         try:

@@ -24,6 +24,8 @@ pub enum ErrorKind {
     UnknownPeer,
     /// The access token or the lease token does not allow this.
     Forbidden,
+    /// Another tab has registered this client's ID later, and gets the answers to its calls.
+    Conflict,
     /// The node has rejected the request, or the other peer does not accept calls.
     Refused,
     /// No node is reachable over WebSocket, which calls require.
@@ -66,6 +68,7 @@ impl ErrorKind {
             "unavailable" => Self::Unavailable,
             "unknown-peer" => Self::UnknownPeer,
             "forbidden" => Self::Forbidden,
+            "conflict" => Self::Conflict,
             "refused" => Self::Refused,
             "no-websocket" => Self::NoWebsocket,
             "no-webrtc" => Self::NoWebrtc,

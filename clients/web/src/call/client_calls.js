@@ -8,6 +8,7 @@ import { clearTimer, onAbort, setTimer, systemTimers } from '../base/timers.js';
 import { Calls, admitOf, packageFaultOf, parseConnectOptions, unverifiedError } from './manager.js';
 import { inOrder, withProtection } from './protected_transport.js';
 import { reportCall } from './reports.js';
+import { SharedIdDetector } from './shared_id.js';
 import { isPeerAway } from './signals.js';
 import { signSignal, verifySignal, whyNoSignatures } from './signatures.js';
 
@@ -44,6 +45,9 @@ export class ClientCalls {
   /** The option `RTCPeerConnection`. */
   #Connection;
   #calls;
+  #sharedId = new SharedIdDetector(() => this.#description.peerId,
+                                   (peerId, signal) => this.#sendSignal(peerId, signal),
+                                   (error) => this.#calls.failUnanswered(error));
   #removePageHook = whenPageIsUnloaded((isLast) => this.#calls.sayGoodbye(isLast));
   /** @type {Promise<string | null> | undefined} */
   #whyUnverifiable;
@@ -208,7 +212,8 @@ export class ClientCalls {
     if (peerId === this.#description.peerId)
       throw invalid('peer_id', 'a client cannot connect to itself');
     const waitedMs = performance.now() - startedAt;
-    return /** @type {Opening} */ (this.#calls.connect(peerId, options, waitedMs));
+    return /** @type {Opening} */ (
+      this.#sharedId.watch(this.#calls.connect(peerId, options, waitedMs)));
   }
 
   /** @param {import('../../aurora.js').RequestHandler} handler
@@ -224,6 +229,7 @@ export class ClientCalls {
 
   /** @param {string} peerId @param {object} signal is not checked yet */
   onSignal(peerId, signal) {
+    this.#sharedId.onSignal();
     this.#calls.receive(peerId, signal);
   }
 

@@ -262,6 +262,12 @@ export class Calls {
     });
   }
 
+  /** Fails each connect() that has no description of the other side. @param {Error} error */
+  failUnanswered(error) {
+    for (const request of this.#requests)
+      if (!request.call?.negotiation.remoteDescription) request.settle(error);
+  }
+
   /** Only the caller reports a call, once, and not if it has cancelled it.
    * @param {Request} request @param {Channel | (Error & {code?: string})} result
    * @param {number} startedAt */

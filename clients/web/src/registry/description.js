@@ -202,6 +202,11 @@ export class Description {
     }
   }
 
+  /** @returns {string | null} */
+  get #storedToken() {
+    return this.#stored((storage, key) => storage.getItem(key));
+  }
+
   /* Creates a lease token. Derives it for peers with a fixed id, so that a restarted program can
    * take over its old lease. Otherwise, the token is random. */
   async #tokenMade() {
@@ -221,16 +226,26 @@ export class Description {
    * so that a crash cannot lose it. */
   async token() {
     const fields = this.#fields;
-    fields.leaseToken ??= this.#stored((storage, key) => storage.getItem(key));
-    if (this.isProtected) fields.leaseToken ??= await this.#tokenMade();
+    fields.leaseToken ??= this.#storedToken;
+    if (this.isProtected && !fields.leaseToken) {
+      const made = await this.#tokenMade();
+      fields.leaseToken ??= this.#storedToken ?? made; /* another tab may have been faster */
+    }
     const token = fields.leaseToken;
     if (token) this.#stored((storage, key) => storage.setItem(key, token));
     return token;
   }
 
+  /** An identity's token stays stored for its other tabs. Safari randomizes signatures, so a tab
+   * cannot derive the same token again, and tabs with different ones would displace each other. */
   forgetToken() {
     this.#fields.leaseToken = null;
-    this.#stored((storage, key) => storage.removeItem(key));
+    if (!this.identity) this.#stored((storage, key) => storage.removeItem(key));
+  }
+
+  /** Takes the token with which another tab of this identity has replaced the lease. */
+  adoptStoredToken() {
+    if (this.identity) this.#fields.leaseToken = this.#storedToken ?? this.leaseToken;
   }
 
   /* --- The peer's description ---------------------------------------------------------------- */

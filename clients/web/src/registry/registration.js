@@ -562,6 +562,7 @@ export class Registration {
       return;
     }
     if (error.code === 'unknown-peer') this.#forgotten();
+    else this.#description.adoptStoredToken();
     this.#lose();
   }
 
