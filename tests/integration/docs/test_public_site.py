@@ -325,7 +325,8 @@ def test_two_strangers_exchange_greetings_and_outlive_a_host(deployment):
     with deployment.site("public-site-page", token):
         with first.open_page(SITES[0]) as one, second.open_page(SITES[1]) as other:
             ids = {window.says(r"hello from (visitor-\S+)", TIMEOUT_S) for window in (one, other)}
-            assert [listed()[peer_id] for peer_id in ids] == ["unreachable.invalid"] * 2
+            address = "unreachable.invalid" if deployment.is_current else "browser"
+            assert [listed()[peer_id] for peer_id in ids] == [address] * 2
             home = home_of(min(ids), deployment.hosts[0])
             dead, *others = sorted(deployment.hosts, key=lambda host: host.name != home)
             assert dead.name == home
