@@ -145,6 +145,7 @@ void daemon_invite(struct daemon *daemon, const struct control_request *request,
     writer_put_number(&json, "for_seconds", INVITATION_FOR_S);
     urls_put(daemon, &json);
     writer_put_string(&json, "closed", closed_option(daemon));
+    writer_put_bool(&json, "access_is_write", access_mode(daemon->secrets.access) == ACCESS_WRITE);
     address_put(daemon, &json);
     writer_object_close(&json);
     writer_end(&json);

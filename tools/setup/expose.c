@@ -151,6 +151,35 @@ static bool name_resolves(const char *value)
     return error == 0;
 }
 
+/* A host name always counts, because it may resolve differently elsewhere, or later. */
+bool expose_is_public(const char *advertise)
+{
+    char ip[INET6_ADDRSTRLEN];
+    if (advertise == NULL)
+        return false;
+    if (advertised_ip(advertise, ip))
+        return own_ip_is_public(ip);
+    auto_free char *host = memory_own(strndup(advertise, strcspn(advertise, ":")));
+    return if_nametoindex(host) == 0 || own_ip_interface_is_public(host);
+}
+
+/* With `access = write`, anyone who reaches the HTTP port can list all peers. Raising that setting
+ * here would silently cut off readers without a token, such as Traefik and Prometheus. */
+static bool access_permits(const json_t *report, const char *advertise)
+{
+    if (strcmp(json_text_in(report, "access"), "write") != 0 || !expose_is_public(advertise))
+        return true;
+    output_say(
+        "--advertise %s: with `access = write`, anyone on the internet could list your peers "
+        "and their labels, so nothing was changed. Give tokens to readers such as Traefik and "
+        "Prometheus (`aurora token new --can read`), set `access = all` in " SERVICE_CONFIG
+        ", restart the node, and run this command again. To keep anonymous reads instead, set "
+        "`advertise = %s` in that file, restart the node, and run `aurora invite` without "
+        "--advertise",
+        advertise, advertise);
+    return false;
+}
+
 static void put_advertise(const struct opening *opening, const char *value)
 {
     auto_free char *line = memory_format("advertise = %s", value);
@@ -175,7 +204,8 @@ static bool set_advertise(const struct opening *opening, const char *value)
                    value);
         return false;
     }
-    if (!advertised_ip(value, ip) && !name_resolves(value))
+    if ((!advertised_ip(value, ip) && !name_resolves(value)) ||
+        !access_permits(opening->report, value))
         return false;
     put_advertise(opening, value);
     return true;
@@ -234,8 +264,6 @@ static bool opening_plan(const struct opening *opening, const char *bind, const 
                        "`http` lines from " SERVICE_CONFIG ", and run this command again");
         open_http(opening, ip);
     }
-    if (ftell(opening->added) > 0 && service_line(opening->report, "access") == NULL)
-        fputs("access = write\n", opening->added);
     return true;
 }
 
@@ -250,10 +278,19 @@ bool expose_apply(const char *bind, const char *advertise)
                                     memory_own(open_memstream(&removed, &removed_len))};
     fputc(' ', opening.removed);
     bool is_planned = opening_plan(&opening, bind, advertise);
+    bool lacks_access = service_line(report, "access") == NULL;
+    bool protects_reads = lacks_access && expose_is_public(advertise);
+    if (protects_reads || (lacks_access && ftell(opening.added) > 0))
+        fprintf(opening.added, "access = %s\n", protects_reads ? "all" : "write");
     fclose(opening.added);
     fclose(opening.removed);
     if (!is_planned || added_len == 0)
         return is_planned;
     const struct service_change change = {.command = "invite", .removed = removed, .added = added};
-    return service_apply(report, &change) == SERVICE_RUNS;
+    enum service_result result = service_apply(report, &change);
+    if (protects_reads && result != SERVICE_UNCHANGED)
+        output_say(SERVICE_CONFIG " now has `access = all`, because %s may be reachable from the "
+                                  "internet; clients need a token even to read",
+                   advertise);
+    return result == SERVICE_RUNS;
 }

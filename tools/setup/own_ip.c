@@ -9,6 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "gossip/health/placement.h"
+
 bool own_ip_parse(const char *text, char out[INET6_ADDRSTRLEN])
 {
     char bare[INET6_ADDRSTRLEN];
@@ -52,6 +54,15 @@ bool own_ip_is_wildcard(const char *ip)
     return strcmp(ip, "0.0.0.0") == 0 || strcmp(ip, "::") == 0;
 }
 
+bool own_ip_is_public(const char *ip)
+{
+    if (strncmp(ip, "::ffff:", 7) == 0 && strchr(ip, '.') != NULL) /* IPv4 in IPv6 form */
+        ip += 7;
+    struct addr addr = {.family = own_ip_is_v6(ip) ? ADDR_IPV6 : ADDR_IPV4};
+    return inet_pton(addr.family == ADDR_IPV6 ? AF_INET6 : AF_INET, ip, addr.ip) == 1 &&
+           addr_is_routable(&addr) && !placement_is_private(&addr);
+}
+
 /* Returns true if the entry has the address `wanted`. If that is NULL, accepts any address of the
  * family that other machines can use. A link-local one ends in %INTERFACE, and never counts. */
 static bool own_ip_matches(const struct ifaddrs *at, int family, const char *wanted,
@@ -63,6 +74,24 @@ static bool own_ip_matches(const struct ifaddrs *at, int family, const char *wan
         return false;
     return wanted != NULL ? strcmp(ip, wanted) == 0
                           : !own_ip_is_loopback(ip) && strchr(ip, '%') == NULL;
+}
+
+bool own_ip_interface_is_public(const char *name)
+{
+    struct ifaddrs *all;
+    char ip[INET6_ADDRSTRLEN];
+    bool has_address = false, has_public = false;
+    if (getifaddrs(&all) != 0)
+        return true;
+    for (const struct ifaddrs *at = all; at != NULL; at = at->ifa_next) {
+        if (strcmp(at->ifa_name, name) != 0 ||
+            !(own_ip_matches(at, AF_INET, NULL, ip) || own_ip_matches(at, AF_INET6, NULL, ip)))
+            continue;
+        has_address = true;
+        has_public = has_public || own_ip_is_public(ip);
+    }
+    freeifaddrs(all);
+    return has_public || !has_address;
 }
 
 static bool own_ip_find(int family, const char *wanted)

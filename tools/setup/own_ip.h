@@ -11,11 +11,15 @@ bool own_ip_parse(const char *text, char out[INET6_ADDRSTRLEN]);
 
 /* Finds the IPv4 address of an interface. Returns false if it has none. */
 bool own_ip_of_interface(const char *name, char out[INET6_ADDRSTRLEN]);
+/* Returns true if an interface has a public address, or has none yet and so may get one. */
+bool own_ip_interface_is_public(const char *name);
 
 /* The next functions take addresses in that form. */
 bool own_ip_is_v6(const char *ip);
 bool own_ip_is_loopback(const char *ip);
 bool own_ip_is_wildcard(const char *ip);
+/* Returns true unless the address is private, shared (CGNAT), link-local or loopback. */
+bool own_ip_is_public(const char *ip);
 /* Returns true if an interface has this address now. */
 bool own_ip_exists(const char *ip);
 /* Finds the address of the default route for IPv6 or IPv4. Returns false if there is none. */

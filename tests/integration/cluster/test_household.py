@@ -193,6 +193,8 @@ def test_a_household_follows_the_manual(tmp_path):
         laptop = world.machines["laptop"]
         for name in ("first-invitation", "invite-host", "invite-over-internet"):
             world.follow(example(name))
+        read = "curl -so /dev/null -w '%{http_code}' http://198.51.100.11:4780/discover"
+        world.enter("cloud", read, ["401"])
 
         start_model_server(world.machines["desktop"])
         worker, job, lender, model = steps_of(EVERYDAY_USE)

@@ -84,6 +84,75 @@ def test_access_is_never_weakened(host, line):
     assert http_status(host, "10.0.0.1") == "401"
 
 
+@pytest.mark.parametrize("public", ["198.51.100.1", "home.example.net:5000"])
+def test_a_public_address_requires_tokens_for_reading(hosts, public):
+    first, second, _ = hosts
+    (first.folder / "etc/hosts").write_text("198.51.100.1 home.example.net\n")
+    options = f"--bind 10.0.0.1 --advertise {public}"
+    line = invite(first, f"{options} 2>said")
+    assert http_status(second, "10.0.0.1") == "401"
+    assert "`access = all`" in first.sh("cat said")
+    before = files(first), first.service("MainPID")
+    invite(first, options)
+    assert (files(first), first.service("MainPID")) == before
+    second.sh(line)
+    assert alive(second) == ["host1", "host2"] and http_status(second, "127.0.0.1") == "401"
+
+
+def test_a_public_address_is_refused_while_reading_needs_no_token(host):
+    host.sh("ip link add wan type bridge; ip address add 198.51.100.7/24 dev wan")
+    host.sh("ip link add wan6 type bridge; ip address add 2001:db8::7/64 dev wan6 nodad")
+    (host.folder / "etc/hosts").write_text("10.0.0.1 home.example.net\n")
+    invite(host, "--bind 10.0.0.1 --advertise 10.0.0.9")
+    before = files(host), host.service("MainPID")
+    for public in ("198.51.100.1", "172.32.0.1:5000", "100.128.0.1", "[2001:db8::1]:5000",
+                   "::ffff:198.51.100.1", "home.example.net", "wan", "wan6:5000"):  # fmt: skip
+        error = host.sh(f"aurora invite --advertise '{public}'", status=3)
+        assert "`access = all`" in error and f"`advertise = {public}`" in error, error
+        assert "replacing" not in error
+        assert (files(host), host.service("MainPID")) == before, public
+
+
+@pytest.mark.parametrize(
+    "private", ["172.31.0.1", "100.64.0.1:5000", "169.254.0.1", "fd00::9", "lan"]
+)
+def test_a_private_address_keeps_anonymous_reads(host, private):
+    host.ip("address", "add", "fd00::1/64", "dev", "lan", "nodad")
+    invite(host, f"--bind 10.0.0.1 --advertise {private}")
+    assert "access = write" in config(host).splitlines() and http_status(host, "10.0.0.1") == "200"
+
+
+def test_a_public_address_keeps_explicitly_open_access(host):
+    configure(host, "access = open\n")
+    invite(host, "--bind 10.0.0.1 --advertise 198.51.100.1")
+    assert http_status(host, "10.0.0.1") == "200"
+    assert [line for line in config(host).splitlines() if line.startswith("access")] == [
+        "access = open"
+    ]
+
+
+def test_a_public_address_set_by_hand_keeps_anonymous_reads(hosts):
+    first, second, _ = hosts
+    invite(first, "--bind 10.0.0.1")
+    configure(first, "advertise = 198.51.100.1\n")
+    first.sh("systemctl restart aurora")
+    assert "http://198.51.100.1:4780" in urls(first)
+    second.sh(invite(first))
+    assert alive(second) == ["host1", "host2"] and http_status(second, "10.0.0.1") == "200"
+
+
+def test_a_public_address_is_refused_until_raised_access_is_in_effect(host):
+    invite(host, "--bind 10.0.0.1")
+    configure(host, "advertise = 198.51.100.1\n")
+    host.sh("systemctl restart aurora")
+    host.sh("aurora invite --advertise 198.51.100.1", status=3)
+    configure(host, "access = all\n")
+    assert "systemctl restart" in host.sh("aurora invite --advertise 198.51.100.1", status=3)
+    host.sh("systemctl restart aurora")
+    invite(host, "--advertise 198.51.100.1")
+    assert http_status(host, "10.0.0.1") == "401"
+
+
 def test_invitations_carry_every_address_with_the_named_one_first(host):
     host.ip("address", "add", "100.64.0.1/24", "dev", "lan")
     host.ip("address", "add", "fd00::1/64", "dev", "lan", "nodad")
@@ -93,6 +162,7 @@ def test_invitations_carry_every_address_with_the_named_one_first(host):
     assert urls(host, "--bind 100.64.0.1") == [vpn, lan]
     assert urls(host, "--bind FD00::1") == [v6, lan, vpn]
     assert sorted(urls(host, "--bind 0.0.0.0")) == [lan, vpn, v6]
+    configure(host, "access = all\n")
     assert urls(host, "--advertise 198.51.100.1")[0] == "http://198.51.100.1:4780"
     (host.folder / "etc/hosts").write_text("198.51.100.2 home.example.net\n")
     found = urls(host, "--advertise home.example.net:5000")
@@ -101,7 +171,7 @@ def test_invitations_carry_every_address_with_the_named_one_first(host):
     seeds = (host.folder / "run/new/node.conf").read_text()
     for seed in ("10.0.0.1:4747", "100.64.0.1:4747", "[fd00::1]:4747", "home.example.net:5000"):
         assert f'seed = "{seed}"' in seeds
-    assert http_status(host, "127.0.0.1") == "200"
+    assert http_status(host, "127.0.0.1") == "401"
 
 
 def test_invalid_arguments_change_nothing(host):
