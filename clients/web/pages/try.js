@@ -10,12 +10,14 @@ import { Legend, tally } from './legend.js';
 import { Log } from './log.js';
 import { showPeers } from './peer_list.js';
 import { Picture } from './picture.js';
+import { adaptPreviousPage } from './previous_page.js';
 import { Redraw } from './redraw.js';
 import { Session } from './session.js';
 import { Talk } from './talk.js';
 import { count, listOf, wentBecause } from './words.js';
 import { You } from './you.js';
 
+adaptPreviousPage();
 const session = new Session();
 const log = new Log(byId('log'), () => redraw.soon());
 const picture = new Picture(byId('picture'));

@@ -4,6 +4,7 @@
 import pytest
 
 import harness
+import releases
 from test_browser import browser  # noqa: F401 (a fixture)
 
 pytestmark = pytest.mark.extended("needs a browser")
@@ -37,3 +38,11 @@ def test_demo(browser, single, scenario):  # noqa: F811
         node.start()
 
     browser.run(scenario, single, save=lambda: node.wait_saved("leaver", 30), restart=restart)
+
+
+def test_the_previous_releases_page_works_with_todays_module(browser, cluster):  # noqa: F811
+    cluster.add("today")
+    cluster.program = releases.program(releases.PREVIOUS)
+    cluster.add("released")
+    cluster.wait_all_alive()
+    browser.run("the_previous_releases_page_works_with_todays_module", cluster)

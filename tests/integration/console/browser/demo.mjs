@@ -66,7 +66,9 @@ export async function each_conversation_belongs_to_one_peer(visit) {
   });
   await shows(carol, 'talk-lines', 'alice: line 39');
   assert.equal(await carol.getByText(/alice: line/).count(), 40);
-  assert.equal(await carol.getByRole('alert').count() + await alice.getByRole('alert').count(), 0);
+  /* Only the chat's alerts: a page that is short of CPU may report a late heartbeat elsewhere. */
+  for (const page of [alice, carol])
+    assert.deepEqual(await page.locator('#talk').getByRole('alert').allInnerTexts(), []);
   assert.doesNotMatch(await alice.locator('#talk-lines').innerText(), /bob/);
   assert.doesNotMatch(await bob.locator('#talk-lines').innerText(), /line|draft/);
   await fits(carol);
@@ -79,6 +81,25 @@ export async function each_conversation_belongs_to_one_peer(visit) {
   await click(bob, 'Call again');
   await shows(alice, 'talk-lines', 'you: for bob');
   assert.equal(await alice.getByLabel('Message').inputValue(), 'draft for bob');
+}
+
+export async function the_previous_releases_page_works_with_todays_module(visit) {
+  const path = '/clients/web/pages/try.js';
+  const body = await (await fetch(`${visit.nodes.today}${path}`)).text();
+  const mixed = await visit.demo('released'), { page } = mixed;
+  await page.route(`**${path}`, (route) => route.fulfill({ body, contentType: 'text/javascript' }));
+  await page.reload();
+  await mixed.isLiveFrom('Connected to released');
+  await mixed.registerAs('alice');
+  const other = await visit.demo('today');
+  await other.registerAs('bob');
+  await click(page, 'Chat with bob');
+  await shows(page, 'talk-state', /^connected to bob/);
+  await write(page, 'hello');
+  await shows(other.page, 'talk-lines', 'alice: hello');
+  await write(page, '');
+  await shows(page, 'talk-wrong', 'Type a message first');
+  await mixed.leave();
 }
 
 export async function the_demo_shows_an_expired_lease(visit) {
