@@ -136,6 +136,15 @@ def test_each_side_restarts_ice(lab: Lab, first: str, second: str) -> None:  # n
     restart_ice(incoming, outgoing, ends=(outgoing, incoming))
 
 
+@pytest.mark.release_check("repeats a race inside Chromium")
+def test_restart_survives_stun_overtaking_mdns(lab: Lab) -> None:  # noqa: F811
+    """Without a delay, Chromium finds its reflexive candidate first in about one restart of 3."""
+    caller, callee = lab.peers_on("firefox", "chromium")
+    outgoing, incoming = caller.connect(callee.id), callee.accept()
+    with lab.without_delay():
+        restart_ice(*[outgoing] * 10, ends=(outgoing, incoming))
+
+
 # Firefox gives up 5 s after it has applied a restart, if it has no candidate.
 LATE_CANDIDATES = """const { prototype } = RTCPeerConnection, { addEventListener } = prototype;
     prototype.addEventListener = function (type, report, options) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* negotiation.js - the state machine that sets up one RTCPeerConnection, and keeps it working */
 import { CandidateBatches, isFirstOfType } from './candidates.js';
+import { repeatIgnoredRestarts } from './ignored_restarts.js';
 import { compress, decompress } from './sdp_compression.js';
 import { AuroraError, droppedError, isNodeFault, oldPeerError } from '../base/error.js';
 import { BudgetError, SignalBudget } from './signal_budget.js';
@@ -80,7 +81,8 @@ const OFFLINE_ADVICE = 'this machine has no network that WebRTC may use; connect
  *    that channel waits for it, or the application would miss the offer's `track` events.
  * 7. Firefox ends the call if a restart finds no path, even while the old path works, and allows
  *    only 5 s for the other side's first candidate. So it applies the answer only once it has that
- *    candidate, and both sides repeat their candidates although they have a path.
+ *    candidate, and both sides repeat their candidates although they have a path. Chromium
+ *    repeats a restart whose path it has ranked below the old one (ignored_restarts.js).
  * 8. A relay refuses private addresses. If that leaves no candidate pair, as on an IPv6-only
  *    network, Chromium reports `failed`, but continues with the next candidate. So does a session.
  */
@@ -190,6 +192,7 @@ export class Negotiation {
     });
     connection.addEventListener('icecandidate', ({ candidate }) => this.#onCandidate(candidate));
     connection.addEventListener('connectionstatechange', () => this.#onConnectionState());
+    repeatIgnoredRestarts(this, connection, this.#timers);
     recordStreams(connection, this.#addedStreams);
     this.connection = connection;
     this.#onChange();
