@@ -38,6 +38,7 @@ source "$HERE/check.bash"
 source "$HERE/relay-health.bash"
 source "$HERE/traffic.bash"
 source "$HERE/invitation.bash"
+source "$HERE/repair.bash"
 
 warn() { printf 'aurora public: %s\n' "$*" >&2; }
 fail() { warn "$@" && exit 3; }
@@ -81,12 +82,14 @@ check_site_and_names() {
 set_up() {
     settings_require_complete
     echo "Checking the name, the ports and the node"
+    repair_files
     find_public_address
     require_recent_haproxy
     packages_install curl:curl jq:jq iproute2:ss openssl:openssl
     [[ ! -e $CONFIG/settings ]] || packages_mask_unconfigured # one may hold a port of the site
     require_free_ports
     require_suitable_node
+    repair_require_account
     require_no_private_peers
     packages_install haproxy:haproxy coturn:turnserver nftables:nft dehydrated:dehydrated \
         socat:socat
@@ -204,6 +207,7 @@ fi
 [[ $action == down ]] || settings_load "$CONFIG/settings"
 [[ $action =~ ^(up|upgrade|upgrade-services|join|down)$ || -e $STATE/edge.map && $name ]] ||
     fail "this host is not public yet; run: sudo aurora public up NAME --agree-tos"
+[[ $action != up ]] || repair_token_record
 confirmation_keep_old_settings
 settings_take "${options[@]}"
 [[ $action != up ]] || settings_require_complete

@@ -27,17 +27,33 @@ units_write() {
         systemctl daemon-reload
 }
 
-servers_prepare() {
+# If a backup is unpacked before these groups exist, its files get the IDs from the old machine,
+# which may belong to other groups here.
+servers_prepare_users() {
     local each
-    create_folders
     for each in "${SERVERS[@]}"; do
         id "$each" >/dev/null 2>&1 ||
             useradd --system --user-group --home-dir /nonexistent --shell /usr/sbin/nologin "$each"
     done
+    for each in "$CONFIG/haproxy.cfg" "$STATE"/{site.pem,edge.map}; do
+        [[ ! -e $each ]] || chgrp aurora-edge "$each"
+    done
+    [[ ! -e $CONFIG/turnserver.conf ]] || chgrp aurora-turn "$CONFIG/turnserver.conf"
+}
+
+servers_prepare_turn_secret() {
     [[ -s $STATE/turn-secret ]] || file_write "$STATE/turn-secret" root "$(openssl rand -hex 32)"
     chown aurora "$STATE/turn-secret"
     chmod 400 "$STATE/turn-secret"
+}
+
+servers_prepare() {
+    create_folders
+    servers_prepare_users
+    servers_prepare_turn_secret
     [[ -s $STATE/account.key ]] || file_write "$STATE/account.key" root "$(openssl genrsa 2048)"
+    chown root:root "$STATE/account.key" # the operator may have copied it from another host
+    chmod 640 "$STATE/account.key"
     [[ -s $STATE/edge.map ]] || file_write "$STATE/edge.map" root $'healthy-until 0\ntoken none'
     chgrp aurora-edge "$STATE/edge.map"
     units_write

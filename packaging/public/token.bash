@@ -5,6 +5,9 @@
 
 token_header() { echo "X-Api-Key: $(<"$STATE/token")"; }
 
+# What token.for records about the token.
+token_purpose() { echo "$can${require_token:+ (check only)}"; }
+
 token_claim() { # NAME
     jq -Rer --arg name "$1" 'split(".")[1] | gsub("-"; "+") | gsub("_"; "/") | @base64d
         | fromjson[$name]' "$STATE/token" 2>/dev/null
@@ -32,7 +35,8 @@ token_revoke() {
 # otherwise stays valid, and pages stay connected. An expired one has no pages, and is revoked to
 # end the warning about it.
 token_renew() {
-    local permissions token wanted="$can${require_token:+ (check only)}" present
+    local permissions token wanted present
+    wanted=$(token_purpose)
     present=$(cat "$STATE/token.for" 2>/dev/null) || true
     if [[ $present != "$wanted" ]] || ! token_is_good; then
         read -ra permissions <<<"public $can"
