@@ -19,6 +19,7 @@
 #include "node/daemon/daemon.h"
 #include "node/daemon/listeners.h"
 #include "node/daemon/notify.h"
+#include "node/storage/input.h"
 #include "node/system/heap.h"
 #include "standard_streams.h"
 #include "version.h"
@@ -86,7 +87,7 @@ int main(int argc, char **argv)
             return fail_with(error, DAEMON_WRONG);
         if (!exposure_check(&config, error)) {
             (void)fail_with(error, DAEMON_WRONG);
-            exposure_print_advice(&config);
+            exposure_print_advice(&config, input_has_members(config.data));
             return DAEMON_WRONG;
         }
         listeners_warn_of_shared_port(&config);

@@ -22,6 +22,8 @@
 #define ENTRY_BYTES_MAX (SNAPSHOT_BYTES_MAX + SNAPSHOT_FRAME_BYTES)
 /* Twice the longest entry, so that incomplete entries rarely have to be moved to the front. */
 #define BUFFER_BYTES (2 * ENTRY_BYTES_MAX)
+/* input_has_members only chooses some advice, so it may miss the end of an oversized file. */
+#define PEEK_MAX_BYTES (256u << 20)
 /* Enough for a million leases of maximum size. A larger file cannot be a valid snapshot. */
 #define FILE_MAX_BYTES (2ull << 30)
 
@@ -139,4 +141,28 @@ int input_load(int dir, struct mirror *mirror, struct unread *unread)
     close(input.fd);
     mem_free(input.buffer);
     return input.error;
+}
+
+bool input_has_members(const char *directory)
+{
+    int dir = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    struct snapshot_reader reader;
+    struct snapshot_entry entry;
+    struct mirror_entry member;
+
+    if (dir < 0)
+        return false;
+    struct span file = file_take(dir, "snapshot", PEEK_MAX_BYTES);
+    struct mirror *mirror = mirror_new();
+    close(dir);
+    bool is_snapshot = snapshot_open(&reader, file);
+    while (is_snapshot && snapshot_next(&reader, &entry))
+        if (entry.kind == SNAPSHOT_MEMBER || entry.kind == SNAPSHOT_MEMBER_END)
+            (void)mirror_load(mirror, &entry);
+    mirror_walk_begin(mirror);
+    size_t count = mirror_walk_next(mirror, &member, 1);
+    mirror_entries_release(&member, count);
+    mirror_free(mirror);
+    mem_free((void *)file.data);
+    return count > 0;
 }

@@ -125,7 +125,24 @@ static void print_setting(enum form form, const char *name, const char *value)
             form == FORM_VARIABLE ? option_variable(name, variable) : name, between[form], value);
 }
 
-void exposure_print_advice(const struct node_config *config)
+/* A key at one node would split a running cluster, so only `access = open` can be set node by node.
+ */
+static void print_cluster_advice(enum form form, const char *place)
+{
+    const char *priority = log_priority(LOG_LEVEL_ERROR);
+
+    fprintf(stderr,
+            "%sThis node is in a cluster. If that has no key, keep the node in it, and open to "
+            "everyone who can reach it, by adding to %s:\n",
+            priority, place);
+    print_setting(form, "access", "open");
+    fprintf(stderr,
+            "%sA key must be given to all nodes together: see \"Securing a cluster that has no "
+            "key\" in docs/reference/access.md.\n",
+            priority);
+}
+
+void exposure_print_advice(const struct node_config *config, bool has_members)
 {
     const char *priority = log_priority(LOG_LEVEL_ERROR);
     bool lacks_access = http_exposed(config, (char[NET_TEXT_BYTES]){0}) != NULL;
@@ -135,10 +152,16 @@ void exposure_print_advice(const struct node_config *config)
 
     (void)snprintf(keys, sizeof keys, "%s%scluster.key", config->data,
                    config->data[0] != '\0' ? "/" : "");
-    fprintf(stderr, "%sTo protect it, add to %s:\n", priority,
-            form == FORM_FILE       ? config->file
-            : form == FORM_VARIABLE ? "its environment"
-                                    : "its command line");
+    const char *place = form == FORM_FILE       ? config->file
+                        : form == FORM_VARIABLE ? "its environment"
+                                                : "its command line";
+    if (lacks_key && has_members) {
+        print_cluster_advice(form, place);
+        fprintf(stderr, "%sIf the other nodes have a key, copy it here, and add instead:\n",
+                priority);
+    } else {
+        fprintf(stderr, "%sTo protect it, add to %s:\n", priority, place);
+    }
     if (lacks_key)
         print_setting(form, "key-file", keys);
     if (lacks_access)
@@ -146,6 +169,8 @@ void exposure_print_advice(const struct node_config *config)
     if (lacks_access)
         fprintf(stderr, "%sChanges then need an access token; with `all`, so does reading.\n",
                 priority);
+    if (lacks_key && has_members)
+        return;
     if (lacks_key)
         fprintf(stderr,
                 "%sCreate the key once, as the node's user, with `aurora key new --file %s`.\n"

@@ -17,5 +17,6 @@ bool exposure_check(const struct node_config *, char error[ERROR_MAX_BYTES]);
  * takes the key file of `next`. */
 bool exposure_check_reload(const struct node_config *running, const struct node_config *next,
                            char error[ERROR_MAX_BYTES]);
-/* After exposure_check has failed, prints the settings to add on standard error. */
-void exposure_print_advice(const struct node_config *);
+/* After exposure_check has failed, prints the settings to add on standard error.
+ * `has_members` means that the data directory has saved members. */
+void exposure_print_advice(const struct node_config *, bool has_members);
