@@ -9,6 +9,7 @@
 #include "node/cluster/limits.h"
 #include "node/cluster/narrate.h"
 #include "node/cluster/saver.h"
+#include "node/cluster/unreached.h"
 #include "node/cluster/verifier.h"
 #include "node/cluster/view_pacer.h"
 #include "node/storage/statement_file.h"
@@ -42,6 +43,7 @@ struct driver {
     struct saver saver;
     struct narrator *narrator;
     struct accused accused;
+    struct unreached unreached;
     struct verifier *verifier;
     struct driver_socket sockets[NODE_ADDRESSES_MAX];
     struct loop_timer timer; /* fires at the gossip core's next deadline */
@@ -158,6 +160,7 @@ static void drain_events(struct driver *driver)
         view_pacer_count(&driver->pacer, &event, driver->saver.self);
         narrate_event(driver->narrator, &event);
         saver_on_event(&driver->saver, &event);
+        unreached_on_event(&driver->unreached, &event);
         act_on(driver, &event);
         if (event.kind == GOSSIP_EVENT_DELETION || event.kind == GOSSIP_EVENT_ORPHAN ||
             event.kind == GOSSIP_EVENT_BARRIER)
@@ -438,6 +441,7 @@ void driver_free(struct driver *driver)
     gossip_free(driver->gossip);
     narrator_free(driver->narrator);
     accused_free(&driver->accused);
+    unreached_free(&driver->unreached);
     mem_free(driver);
 }
 
@@ -467,6 +471,11 @@ bool driver_is_doubted(const struct driver *driver)
 
     gossip_queues_now(driver->gossip, &queues);
     return queues.refutations > 0;
+}
+
+bool driver_hears_other_key(const struct driver *driver, uint64_t now_ms)
+{
+    return unreached_has_other_key(&driver->unreached, now_ms);
 }
 
 void driver_join(struct driver *driver, const struct addr *addrs, size_t count)

@@ -45,6 +45,8 @@ bool driver_is_synced(const struct driver *);
 /* Returns true while other members consider this node dead and have not acknowledged its
  * refutation. */
 bool driver_is_doubted(const struct driver *);
+/* Calls unreached_has_other_key (unreached.h). */
+bool driver_hears_other_key(const struct driver *, uint64_t now_ms);
 
 void driver_join(struct driver *, const struct addr *, size_t count);
 /* From now on, joins any cluster whose packets arrive while this node is alone. */

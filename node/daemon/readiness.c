@@ -97,7 +97,7 @@ static enum unready absence(struct judgement *judgement, const struct gossip_sta
         return UNREADY_INCOMPATIBLE;
     if (status->cut_off)
         return UNREADY_CUT_OFF;
-    return is_unheard ? UNREADY_UNHEARD : READY;
+    return is_unheard || judgement->is_locked_out ? UNREADY_UNHEARD : READY;
 }
 
 /* Returns true if the node's data is complete enough for clients. A node that is alone always
@@ -229,6 +229,8 @@ static void readiness_look(struct readiness *readiness)
     char text[160];
 
     driver_status(readiness->driver, &status);
+    readiness->judgement.is_locked_out =
+        status.members == 1 && driver_hears_other_key(readiness->driver, now_ms);
     readiness_judge(&readiness->judgement, &status, driver_is_doubted(readiness->driver), now_ms);
     atomic_store(&readiness->sign->why, readiness_why_not(readiness));
     bool is_alone = has_failed_to_join(readiness, &status);

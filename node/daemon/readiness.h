@@ -31,6 +31,10 @@ struct judgement {
     /* Whether the others do not receive our packets, and `answered_ms` when that began. */
     bool is_unheard;
     uint64_t answered_ms;
+    /* Set by the caller: the node has reached no member since its restart, and one of them runs
+     * with another key. A node that has kept running ignores such packets, or one wrong key would
+     * take both nodes of a pair out of service. */
+    bool is_locked_out;
     uint64_t packet_ms; /* when the latest packet from any member arrived */
     struct heard {
         /* packets: how many had been received in total at the last check. first_ms and last_ms:

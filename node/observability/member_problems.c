@@ -23,7 +23,7 @@ static bool member_has_wrong_key(const struct view_member *member, uint64_t now_
 
     if (member->alive.is_ephemeral && member->state >= MEMBER_DEAD)
         return false; /* any host may have its address by now */
-    return sent_ms != 0 && now_ms < sent_ms + FAULT_WINDOW_MS &&
+    return sent_ms != 0 && now_ms < sent_ms + UNKNOWN_KEY_VALID_MS &&
            (member->state != MEMBER_ALIVE || (int64_t)sent_ms > member->since_ms);
 }
 

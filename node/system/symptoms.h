@@ -22,6 +22,10 @@ void symptoms_note_refusal(enum shared_limit);
 /* Returns the number of refusals since the previous call. */
 uint64_t symptoms_take_refusals(enum shared_limit);
 
+/* How long a packet with an unknown key shows that its sender is running. Nodes probe a member that
+ * is gone every ten seconds, but take turns if several are gone. */
+#define UNKNOWN_KEY_VALID_MS 180000
+
 void symptoms_note_unknown_key(const struct addr *from, uint64_t now_ms);
 /* Returns when the address last sent a packet with an unknown key, or 0. */
 uint64_t symptoms_unknown_key_ms(const struct addr *);

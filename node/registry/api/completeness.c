@@ -22,7 +22,7 @@ enum completeness completeness_of(const struct gossip_status *status, enum unrea
     if (!status->converged || was_frozen)
         return INCOMPLETE_BEHIND;
     if (why == UNREADY_UNHEARD)
-        return INCOMPLETE_UNHEARD;
+        return status->members == 1 ? INCOMPLETE_NEVER_HEARD : INCOMPLETE_UNHEARD;
     if (why == UNREADY_BEHIND || why == UNREADY_CUT_OFF)
         return INCOMPLETE_RECONNECTED;
     if (status->awaits_members == AWAITS_OTHER_MEMBERS)
@@ -44,7 +44,7 @@ enum completeness completeness_of(const struct gossip_status *status, enum unrea
  *    because saved copies stand in for their peers.
  * 4. 404 at an isolated node, as soon as a heartbeat gets it too (lookup_fails).
  * 5. Everything, once a restarted node has waited in vain for its members, so that a sole survivor
- *    recovers.
+ *    recovers. If one of them runs with another key, the node is unheard instead (unreached.h).
  * 6. A stale list, if it is one that the node has had. A node that has not reached its cluster
  * since its start has none, and Prometheus accepts stale lists by default.
  *
@@ -60,6 +60,7 @@ bool completeness_allows(enum completeness state, enum response_claim claim)
     case INCOMPLETE_ISOLATED:
     case INCOMPLETE_UNHEARD:
     case INCOMPLETE_RECONNECTED: allowed = CLAIM_WRITE | CLAIM_ANY_LIST | CLAIM_STALE_LIST; break;
+    case INCOMPLETE_NEVER_HEARD:
     case INCOMPLETE_RESTARTED: allowed = CLAIM_WRITE | CLAIM_ANY_LIST; break;
     case INCOMPLETE_REJOINING:
     case INCOMPLETE_NO_SEED: allowed = CLAIM_WRITE | CLAIM_ANY_LIST | CLAIM_LIST; break;
@@ -90,6 +91,7 @@ const char *completeness_text(enum completeness state, const struct gossip_statu
         return "this node has not finished syncing with the cluster; try again, or use another "
                "node";
     case INCOMPLETE_UNHEARD:
+    case INCOMPLETE_NEVER_HEARD:
         return "this node's packets are not reaching the other nodes, so it may lack peers; use "
                "another node, or check its keys and firewall with `aurora status`";
     case INCOMPLETE_RESTARTED:

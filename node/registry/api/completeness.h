@@ -18,6 +18,7 @@ enum completeness {
     INCOMPLETE_LONG_ISOLATED, /* the same after the grace period, or if they have all crashed */
     INCOMPLETE_BEHIND,        /* it knows of changes that it lacks, or the process was frozen */
     INCOMPLETE_UNHEARD,       /* the other nodes do not receive its packets */
+    INCOMPLETE_NEVER_HEARD,   /* the same, and it has met none of them */
     INCOMPLETE_RECONNECTED,   /* it has not had the time to notice what it has missed */
     INCOMPLETE_RESTARTED,     /* see AWAITS_ANY_MEMBER */
     INCOMPLETE_REJOINING,     /* see AWAITS_OTHER_MEMBERS */

@@ -332,3 +332,23 @@ def test_node_of_two_without_a_network_is_isolated(
     check(node, Expected(peer_write=503, has_stale_lists=True))
     run("ip", "address", "add", "10.0.0.2/32", "dev", "lo")
     wait_for(node, lambda status: status["converged"], "has converged")
+
+
+@pytest.mark.parametrize("change", ["gets a key", "loses its key", "gets another key"])
+def test_restarted_node_whose_members_use_another_key_denies_nothing_until_it_forgets_them(
+    cluster: Cluster, tmp_path: pathlib.Path, change: str
+) -> None:
+    old, new = (["--key-file", str(tmp_path / name)] for name in ("old-key", "new-key"))
+    for options in (old, new):
+        run(AURORA, "key", "new", "--file", options[1])
+    cluster.options += [*QUICK, "--rejoin-interval", "1s", *([] if change == "gets a key" else old)]
+    node, other = cluster.start(2)
+    node.options = [*QUICK, *([] if change == "loses its key" else new)]
+    node.replace(node.program)
+    wait_until(lambda: node.get("/ready").json().get("reason") == "unheard", 30, "it is unready")
+    check_lookups(node, Expected(), node.status()["incomplete_because"])
+    check_lists(node, Expected())
+    assert other.get("/ready").ok, "the node that has kept running stays in service"
+    run(AURORA, "forget", other.name, "--data", str(node.data), env=environment())
+    wait_for(node, lambda status: status["ready"] and status["converged"], "is meant to be alone")
+    assert dns_code(node, "ghost.aurora") == NXDOMAIN

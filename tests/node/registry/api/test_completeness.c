@@ -77,6 +77,18 @@ Test(completeness, each_state_denies_only_what_the_node_knows)
     }
 }
 
+Test(completeness, unheard_node_has_a_stale_list_only_if_it_has_met_a_member)
+{
+    for (uint32_t members = 1; members <= 2; members++) {
+        struct gossip_status status = {IN_SYNC, .members = members,
+                                       .awaits_members = AWAITS_LOST_SEED};
+        enum completeness state = completeness_of(&status, UNREADY_UNHEARD, false);
+
+        cr_assert_not(completeness_allows(state, CLAIM_ABSENT | CLAIM_NO_NAME | CLAIM_LIST));
+        cr_assert_eq(completeness_allows(state, CLAIM_STALE_LIST), members == 2);
+    }
+}
+
 Test(completeness, refusal_names_the_cause_and_the_next_step)
 {
     stage->api.view.status.awaits_members = AWAITS_FIRST_SEED;
