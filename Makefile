@@ -20,9 +20,12 @@ $(foreach s,$(SETTINGS),$(if $(filter default undefined,$(origin $(s))),\
 endif
 # The whole path, because `sudo make install` has another PATH.
 ESBUILD := $(or $(ESBUILD),$(shell command -v esbuild),esbuild)
+DEFAULT_CC := $(shell .ci/packages --compiler)
 ifeq ($(origin CC),default)
-CC := gcc
+CC := $(DEFAULT_CC)
 endif
+# For fuzzers, WebAssembly and other processors.
+CLANG := clang-22
 # Quotes a text for the shell.
 quoted = '$(subst ','\'',$(1))'
 # Before version 4.4, $(shell) does not see variables that were set on make's command line.
@@ -49,7 +52,7 @@ DEFINES = $(if $(filter $(PORTABLE),$<),-D_POSIX_C_SOURCE=200809L,-D_GNU_SOURCE)
 EXACT   = $(if $(filter base/% gossip/% sim/%,$<),-ffp-contract=off)
 # -ffile-prefix-map removes the path of the source directory from the programs, so that builds are
 # reproducible.
-COMPILE = $(CC) -std=c11 -I. -ffile-prefix-map=$(call quoted,$(CURDIR))=. $(OPTIMISE) $(HARDEN) \
+COMPILE = $(CC) -std=c23 -I. -ffile-prefix-map=$(call quoted,$(CURDIR))=. $(OPTIMISE) $(HARDEN) \
     $(WARNINGS) $(LIBRARY_CFLAGS) $(CPPFLAGS) $(CFLAGS)
 # Linking gets CFLAGS too, because options such as -flto and --coverage concern both steps.
 LINKING = $(CC) $(OPTIMISE) $(CFLAGS) $(LINK) $(LDFLAGS)
@@ -116,9 +119,6 @@ $(BUILD)/%.a:
 $(BUILD)/%.o: %.c $(BUILD)/flags | packages
 	$(call say,CC)
 	$(Q)mkdir -p $(@D) && $(COMPILE) $(EXACT) $(DEFINES) -MMD -MP -c -o $@ $<
-
-# meaning.c embeds the word vectors for the search, which meanings.py generates, and their licences.
-$(BUILD)/addons/search/node/meaning.o: addons/search/node/meanings.bin NOTICE
 
 # The commit shown by --version, with "-dirty" if tracked files have been modified. Empty outside a
 # git checkout; --git-dir keeps git from searching parent directories for one. --no-optional-locks
@@ -256,7 +256,7 @@ ubsan:    SET = undefined
 asan ubsan: packages
 	$(Q)$(MAKE) BUILD=$(BUILD)-$@ SANITIZE=$(SET) all unit
 # `make sanitize` and `make fuzz` share a build directory, to avoid compiling everything twice.
-FUZZED := BUILD=$(BUILD)-fuzz CC=clang SANITIZE=fuzzer-no-link,address,undefined
+FUZZED := BUILD=$(BUILD)-fuzz CC=$(CLANG) SANITIZE=fuzzer-no-link,address,undefined
 # ONLY="AREA..." selects the unit tests of those areas.
 SANITIZED := $(if $(ONLY),$(ONLY:%=$(BUILD)-fuzz/tests/test_%),all build-tests)
 sanitize: packages
@@ -270,7 +270,7 @@ test-sanitized: sanitized-programs
 	$(Q)AURORA_BUILD=$(call quoted,$(abspath $(BUILD)-fuzz)) \
 	    tests/run --only quick tests/integration
 clang: packages
-	$(Q)$(MAKE) BUILD=$(BUILD)-clang CC=clang all build-tests
+	$(Q)$(MAKE) BUILD=$(BUILD)-clang CC=$(CLANG) all build-tests
 fuzz: packages
 	$(Q)$(MAKE) $(FUZZED) fuzz-build
 	$(Q)tests/fuzz/run $(SECONDS) $(SEED) $(BUILD)-fuzz/found $(FUZZERS:$(BUILD)/%=$(BUILD)-fuzz/%)

@@ -35,7 +35,8 @@ $(LINKED): $(BUILD)/version.o $(BUILD)/packaging/static.o
 $(STATIC)/NOTICE: packaging/notices packaging/linked NOTICE LICENSE $(BUILD)/flags \
     $(wildcard /var/lib/dpkg/status)
 	$(call say,TEXT)
-	$(Q)mkdir -p $(@D) && packaging/linked $(STATIC_LIBRARIES) > $(BUILD)/static-packages
+	$(Q)mkdir -p $(@D)
+	$(Q)packaging/linked $(DEFAULT_CC) $(STATIC_LIBRARIES) > $(BUILD)/static-packages
 	$(Q)packaging/notices $$(cat $(BUILD)/static-packages) > $@.new && mv $@.new $@
 $(BUILD)/packaging/static.o: $(STATIC)/NOTICE
 $(BUILD)/packaging/static.o: private DEFINES += -DAURORA_NOTICE='"$(STATIC)/NOTICE"'
@@ -60,10 +61,11 @@ ARM     := $(BUILD)-arm64
 SYSROOT := $(ARM)/root
 .PHONY: static-arm64
 static-arm64: $(SYSROOT)/usr static
-	$(Q)$(MAKE) BUILD=$(ARM) AR=llvm-ar LDFLAGS=-fuse-ld=lld INSTALL_PACKAGES=no static \
-	    CC="clang --target=aarch64-linux-gnu --sysroot=$(SYSROOT)" \
+	$(Q)$(MAKE) BUILD=$(ARM) AR=llvm-ar-22 LDFLAGS=-fuse-ld=lld INSTALL_PACKAGES=no static \
+	    CC="$(CLANG) --target=aarch64-linux-gnu --sysroot=$(SYSROOT)" \
 	    LIBRARY_CFLAGS="$(filter -D%,$(LIBRARY_CFLAGS))"
 	$(Q)cp $(ARM)/static/aurora-node $(STATIC)/aurora-node-aarch64
 $(SYSROOT)/usr: packaging/sysroot | packages
 	$(call say,DEBS)
-	$(Q)packaging/sysroot arm64 $(@D) $$(packaging/linked -lgcc $(STATIC_LIBRARIES)) && touch $@
+	$(Q)packaging/sysroot arm64 $(@D) \
+	    $$(packaging/linked $(CLANG) -lgcc $(STATIC_LIBRARIES)) && touch $@

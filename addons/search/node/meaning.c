@@ -21,18 +21,19 @@ struct word_vector {
     uint8_t steps[STEP_BYTES]; /* 2 bits per dimension, meaning -3, -1, 1 or 3 */
 };
 
-/* Embeds meanings.bin with the assembler, because C11 has no #embed. The notices of its sources
- * follow it, because WordNet's licence wants them in every copy, and nodes are copied alone.
- * The labels are global, because -flto may put the code that uses them into another object. */
-__asm__(".pushsection .rodata\n.globl meanings, meanings_end\n.hidden meanings, meanings_end\n"
-        "meanings:\n.incbin \"addons/search/node/meanings.bin\"\n"
-        "meanings_end:\n.incbin \"NOTICE\"\n.byte 0\n.popsection");
-extern const uint8_t meanings[] __attribute__((visibility("hidden")));
-extern const uint8_t meanings_end[] __attribute__((visibility("hidden")));
+static const uint8_t meanings[] = {
+#embed "meanings.bin"
+};
+
+/* WordNet's licence wants the notices of the vectors' sources in every copy, and nodes are copied
+ * alone. */
+[[gnu::used, gnu::retain]] static const uint8_t notices[] = {
+#embed "../../../NOTICE" suffix(, 0)
+};
 
 static int64_t entry_count(void)
 {
-    return (meanings_end - meanings) / (int64_t)(SPELLING_BYTES + sizeof(struct word_vector));
+    return sizeof meanings / (SPELLING_BYTES + sizeof(struct word_vector));
 }
 
 static int64_t hash_at(int64_t at)

@@ -73,7 +73,7 @@ def test_the_npm_package_loses_modules_that_have_moved(tree):
 def test_embedded_files_link_with_link_time_optimization(tree):
     """One partition for each symbol separates the assembler's labels from the code that uses them,
     as may happen in any large program. .ci/distributions builds all of the programs."""
-    objects = ["build/node/pages_data.o", "build/addons/search/node/meaning.o"]
+    objects = ["build/node/pages_data.o"]
     make(tree, *objects, "CFLAGS=-flto -fPIC")
     run("gcc", "-flto", "-flto-partition=max", "-shared", "-o", "embedded.so", *objects, cwd=tree)
 
@@ -85,7 +85,7 @@ def test_packagers_flags_are_added_to_ours(tree, place):
     words = [f"{name}={value}" for name, value in flags.items()] if place != "environment" else []
     variables = {} if words else flags
     compiling = compiler_words(make(tree, OBJECT, *words, **variables))
-    assert "cc" in compiling and "-std=c11" in compiling and "-DFROM='\"a" in compiling
+    assert "cc" in compiling and "-std=c23" in compiling and "-DFROM='\"a" in compiling
     assert compiling.index("-O3") > compiling.index("-O2")
     planned = make(tree, "-n", "build/aurora-sim", *words, **variables)
     linking = next(line for line in planned.splitlines() if "-o build/aurora-sim" in line)

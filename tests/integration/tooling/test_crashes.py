@@ -74,7 +74,7 @@ def test_quick():
 
 @pytest.mark.extended("needs clang")
 def test_report_of_a_program_whose_output_is_discarded_fails_the_test(tmp_path):
-    run("clang", "-fsanitize=address,undefined", "-xc", "-", "-o", tmp_path / "faulty",
+    run("clang-22", "-fsanitize=address,undefined", "-xc", "-", "-o", tmp_path / "faulty",
         input=FAULTY)
     assert failures_of(tmp_path, """
 def test_address():

@@ -16,7 +16,7 @@ pytestmark = [
     pytest.mark.extended("needs the linters"),
     pytest.mark.release_check("starts the linters many times"),
     pytest.mark.skipif(
-        not all(map(shutil.which, ("clang-tidy", "mypy", "npm", "git"))),
+        not all(map(shutil.which, ("clang-tidy-22", "mypy", "npm", "git"))),
         reason="needs the packages of make lint",
     ),
 ]
