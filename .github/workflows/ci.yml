@@ -20,7 +20,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     container:
-      image: buildpack-deps:bookworm # Debian 12 with git, make and gcc
+      image: buildpack-deps:bookworm # Debian 12 with git and make, which installs Clang 22
       options: --privileged --init # the tests create namespaces and mounts
     env:
       # The checkout belongs to another user than the container's root.
@@ -31,4 +31,7 @@ jobs:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0 # the previous release is built from the history
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       - run: .ci/run ${{ matrix.job }}

@@ -117,6 +117,24 @@ def test_a_wrong_setting_is_not_taken_for_a_missing_package(machine, name, value
     assert done.returncode == 1 and name in done.stderr and not calls(machine)
 
 
+@pytest.mark.parametrize("version, compiler", [("12", "clang-22"), ("15.2.0", "clang-22"),
+                                               ("16.1.0", "gcc"), ("17", "gcc")])
+def test_clang_replaces_a_gcc_that_is_too_old(machine, version, compiler) -> None:
+    program(machine, "gcc", f"echo {version}")
+    assert ended(PACKAGES, "--compiler", env=environment(machine)).stdout == f"{compiler}\n"
+
+
+def test_an_old_compiler_is_refused_with_the_versions_that_work(machine: pathlib.Path) -> None:
+    done = install(machine, CPPFLAGS="-U__GNUC__ -D__GNUC__=15 -U__clang_major__")
+    assert done.returncode == 1 and "GCC 16 or Clang 22" in done.stderr and not calls(machine)
+
+
+def test_an_old_node_js_is_refused_with_the_version_that_works(machine: pathlib.Path) -> None:
+    program(machine, "node", "echo v24.1.0")
+    done = ended(PACKAGES, "reference", env=environment(machine))
+    assert done.returncode == 1 and "Node.js 26" in done.stderr and not calls(machine)
+
+
 def test_a_library_that_stays_missing_is_reported(machine: pathlib.Path) -> None:
     program(machine, "apt-get", "exit 0")
     done = install(machine)
