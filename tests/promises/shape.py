@@ -7,6 +7,7 @@ An offer is a tree of names. Its leaves are strings: the type of a value, a defa
 
 from __future__ import annotations
 
+import re
 from typing import AbstractSet, Any, Dict, List, NamedTuple, Union
 
 Offer = Dict[str, Any]
@@ -17,6 +18,9 @@ WORDS = {"message", "status", "issued_by", "reason", "cause", "pass"}
 SENTENCES = {"unknown peer"}  # an error text that clients compare, so it must not change
 # Which warnings a node lists depends on timing. logs.py promises the fields of each log event.
 TYPE_ONLY = (".warnings[].message", ".warnings[].fields")
+# Responses with a map, and the path of that map. Its keys are names that a scenario has registered,
+# so only the shape of its values is promised.
+MAPS = {"GET /v1/catalog/services": "", "GET /v1/catalog/node/n0": ".Services"}
 TYPES = {bool: "boolean", int: "integer", float: "number", str: "string", type(None): "null"}
 
 
@@ -79,6 +83,15 @@ def is_named_now(name: str, offered: Any) -> bool:
     return name.startswith("*") and isinstance(offered, dict) and "needs" in offered
 
 
+def without_map_keys(body: Dict[str, str], map_path: str) -> Dict[str, str]:
+    """Replaces each key of the map with `*`, and merges the fields of its values."""
+    found: Dict[str, str] = {}
+    for path, kind in body.items():
+        general = re.sub(rf"^{re.escape(map_path)}\.[^.[]+", f"{map_path}.*", path)
+        found[general] = either(found.get(general, ""), kind)
+    return found
+
+
 class Difference(NamedTuple):
     path: tuple[str, ...]
     change: str
@@ -95,6 +108,9 @@ def broken(
         if not isinstance(offered, str) or not is_kept(promised, offered):
             return [Difference(path, f"was {promised or 'nothing'}, is {offered or 'nothing'}")]
         return []
+    request = path[-2].partition(", ")[0] if len(path) > 1 and path[-1] == "body" else ""
+    if request in MAPS and isinstance(offered, dict):
+        promised, offered = (without_map_keys(body, MAPS[request]) for body in (promised, offered))
     found: List[Difference] = []
     for name, each in promised.items():
         if is_named_now(name, offered):

@@ -129,6 +129,18 @@ def test_removals_and_changes_are_reported_and_additions_are_not(promised: shape
     ]
 
 
+def test_names_in_a_map_are_data_but_its_values_are_promised() -> None:
+    def broken(services: object) -> list[str]:
+        before, after = ({"routes": {"GET /v1/catalog/services": {"body": shape.fields(body)}}}
+                         for body in ({"web": ["v2"], "v2": ["web"]}, services))  # fmt: skip
+        return [one.path[-1] for one in shape.broken(before, after)]
+
+    assert broken({"web": ["v2"]}) == []
+    assert broken({"web": [2]}) == [".*[]"]
+    assert broken({"web": ["v2"], "v2": "web"}) == [".*"]
+    assert broken({}) == [".*", ".*[]"]
+
+
 # --- Which differences are permitted ---
 
 STEP = "### Upgrade steps\n\n- **Change this.** Replace\n  `{}`.\n"
