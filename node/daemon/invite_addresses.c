@@ -86,6 +86,7 @@ void invite_addresses_gossip(const struct daemon *daemon, struct places *places)
     /* A node that joined through another network would take that for the cluster's. */
     bool is_enough = advertise_choice_is_automatic(daemon->config) && places->count > 0;
     for (size_t i = 0; i < udp->count && !is_enough; i++)
+        /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound): udp_open limits the count */
         places_add_bound(places, &udp->addrs[i]);
     places_add_public(places, daemon, 0);
     if (places->count == 0) /* the machine is offline */

@@ -36,7 +36,8 @@ static bool heap_of(const char *line, uintptr_t *begin, uintptr_t *end)
 {
     char access[5], name[16];
     unsigned long inode;
-    /* NOLINTNEXTLINE(cert-err34-c): the kernel writes these numbers, so they fit */
+    /* The kernel writes these numbers, so they fit.
+     * NOLINTNEXTLINE(bugprone-unchecked-string-to-number-conversion,cert-err34-c) */
     int fields = sscanf(line, "%" SCNxPTR "-%" SCNxPTR " %4s %*x %*x:%*x %lu %15s", begin, end,
                         access, &inode, name);
 

@@ -4,9 +4,6 @@
 
 #include <signal.h>
 
-#ifndef __has_feature
-#define __has_feature(name) 0 /* NOLINT(bugprone-reserved-identifier): GCC 13 lacks it */
-#endif
 #if defined(__x86_64__) && !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__) && \
     !__has_feature(address_sanitizer) && !__has_feature(thread_sanitizer) &&                  \
     !__has_feature(memory_sanitizer)

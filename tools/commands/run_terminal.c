@@ -80,6 +80,7 @@ void terminal_attach_command(void)
 static bool bytes_copy(int from, int to, size_t most_bytes)
 {
     char bytes[OUTPUT_BYTES];
+    /* NOLINTNEXTLINE(clang-analyzer-unix.BlockInCriticalSection): `from` has O_NONBLOCK */
     ssize_t len = read(from, bytes, most_bytes);
 
     for (ssize_t at = 0; at < len;) {

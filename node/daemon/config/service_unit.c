@@ -39,7 +39,7 @@ static const char *unit_next(const char *key, const char *after)
 
 static bool unit_read(void)
 {
-    /* NOLINTNEXTLINE(cert-env33-c): the command is a constant */
+    /* NOLINTNEXTLINE(bugprone-command-processor,cert-env33-c): the command is a constant */
     FILE *output = popen("systemctl show-environment 2>/dev/null | sed -n 's/^AURORA_/Global=&/p';"
                          "systemctl show aurora.service -p Environment,EnvironmentFiles,ExecStart,"
                          "UnsetEnvironment,User,WorkingDirectory,ProtectHome,PrivateTmp,BindPaths,"

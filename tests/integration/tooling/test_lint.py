@@ -118,6 +118,35 @@ def test_findings_in_imported_old_files_are_not_reported(repository):
     assert lint(repository)[1] == "lint: 0 findings in 1 C, 1 JavaScript and 1 Python files\n"
 
 
+def test_correct_and_common_c23_is_accepted(repository):
+    write(repository, {"a.c": """
+        #include <stdarg.h>
+        #include <stdio.h>
+
+        constexpr int TEXT_BYTES = 8;
+        enum result { OPEN, CLOSED, STATUS_MIN = 100 };
+        struct command { enum { GET = 1, PUT } kind; bool is_done; };
+
+        struct command command_done(void) { return (struct command){.is_done = true}; }
+
+        void text_format(char text[TEXT_BYTES], const char *format, ...)
+        {
+            va_list arguments;
+
+            va_start(arguments, format);
+            vsnprintf(text, TEXT_BYTES, format, arguments);
+            va_end(arguments);
+        }
+    """})
+
+    assert not lint(repository)[0]
+
+
+def test_clang_tidy_knows_every_configured_check():
+    """A check that clang-tidy has renamed is otherwise turned on or off without a warning."""
+    subprocess.run(["clang-tidy-22", "--verify-config"], cwd=LINT.parents[2], check=True)
+
+
 def test_sourced_shell_files_are_checked(repository):
     write(repository, {"a/main.bash": "source part.bash\n", "a/part.bash": "rm $1\n"})
 
