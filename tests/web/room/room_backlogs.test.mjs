@@ -357,7 +357,8 @@ test(`send() tells the truth (${HISTORIES} histories from seed ${SEED})`, async 
     try {
       checkMessages(world, messages);
     } catch (error) {
-      throw new Error(`SEED=${seed} HISTORIES=1: ${error.message}\n${world.trace}`);
+      throw new Error(`SEED=${seed} HISTORIES=1: ${error.message}\n${world.trace}`,
+                      { cause: error });
     }
     sentCount += messages.length;
     repeatedCount += messages.filter(({ result }) => result.ids && result.ms > 5000).length;
