@@ -12,7 +12,7 @@ function connect(baseUrl: string, accessToken?: string, leaseToken?: string) {
   return createClient({ baseUrl, auth });
 }
 
-const status = (result: { response: Response }) => result.response.status;
+const status = (result: { response?: Response }) => result.response?.status;
 const ids = (list?: { peers: { peer_id: string }[] }) => list?.peers.map((peer) => peer.peer_id);
 
 async function register(token: string, peer_id: string, metadata: { [key: string]: unknown }) {
