@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Uses the web client's package, unchanged, in pages built with common bundlers and in several
-releases of Node.js."""
+"""Uses the web client's package, unchanged, in pages built with common bundlers and in a Node.js
+service."""
 
 import pathlib
 import shutil
@@ -46,14 +46,10 @@ def test_a_page_that_is_built(node, project, tmp_path, bundler):
             wait_until(is_registered(node, bundler), PAGE_TIMEOUT_S, "the page is a peer")
 
 
-@pytest.mark.parametrize("release", [18, 20, 22])
-def test_a_service(cluster, project, release):
-    program = npm.PACKAGES / f"node{release}" / "bin" / "node"
-    if not program.exists():
-        pytest.skip("npm has this Node.js for another machine")
+def test_a_service(cluster, project):
     node = cluster.add("n0")
     service = subprocess.Popen(
-        [program, "service.mjs", node.url(""), "service"], cwd=project, text=True,
+        ["node", "service.mjs", node.url(""), "service"], cwd=project, text=True,
         stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
     )
     assert service.stdout.readline() == "ready\n"

@@ -8,7 +8,6 @@ import os
 import pathlib
 import re
 import shutil
-import subprocess
 import threading
 
 import pytest
@@ -70,19 +69,9 @@ class Control:
         self.server.server_close()
 
 
-def websocket_option():
-    """Returns the option with which Node.js has a built-in WebSocket, or None if it has none."""
-    for option in ("", "--experimental-websocket"):
-        command = ["node", *option.split(), "-p", "typeof WebSocket"]
-        done = subprocess.run(command, capture_output=True, timeout=TIMEOUT_S, check=False)
-        if done.stdout == b"function\n":
-            return option
-    return None
-
-
-def node_tests(name, cluster=None, nodes=0, options=""):
+def node_tests(name, cluster=None, nodes=0):
     """Runs one test file, with this many nodes."""
-    environment = {**os.environ, "AURORA_BUILD": str(BUILD), "NODE_OPTIONS": options}
+    environment = {**os.environ, "AURORA_BUILD": str(BUILD), "NODE_OPTIONS": ""}
     control = None
     if nodes:
         cluster.start(nodes)
@@ -121,7 +110,7 @@ def test_rooms_in_simulated_time(name):
     node_tests(name)
 
 
-@pytest.mark.parametrize("name", ["defaults", "options"])
+@pytest.mark.parametrize("name", ["connections", "defaults", "options"])
 def test_with_one_node(cluster, name):
     node_tests(name, cluster, 1)
 
@@ -143,20 +132,13 @@ def test_changes_of_tracks_in_simulated_time():
     node_tests("tracks")
 
 
-@pytest.mark.parametrize(
-    "name", ["addresses", "functions", "client", "connect", "jobs", "life", "program"]
-)
+@pytest.mark.parametrize("name", ["functions", "client", "connect", "jobs", "life", "program"])
 def test_with_three_nodes(cluster, name):
     node_tests(name, cluster, 3)
 
 
-def test_over_the_websocket_of_nodejs(cluster):
-    """Tests the client with Node.js's built-in WebSocket. Other tests cover the package's own
-    implementation, which versions of Node.js without one use."""
-    option = websocket_option()
-    if option is None:
-        pytest.skip("this Node.js has no WebSocket")
-    node_tests("connect", cluster, 3, option)
+def test_an_old_nodejs_is_refused():
+    node_tests("version")
 
 
 # --- Declarations and the npm package ---
@@ -243,3 +225,9 @@ def test_the_repository_exports_what_the_package_does():
     root, own = (json.loads((ROOT / folder / "package.json").read_text())["exports"]
                  for folder in (".", "clients/web"))  # fmt: skip
     assert json.loads(json.dumps(root).replace("./clients/web/", "./")) == own
+
+
+def test_the_repository_requires_the_nodejs_that_the_package_does():
+    root, own = (json.loads((ROOT / folder / "package.json").read_text())["engines"]
+                 for folder in (".", "clients/web"))  # fmt: skip
+    assert root == own

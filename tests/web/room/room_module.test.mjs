@@ -8,7 +8,6 @@ import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
-import { NodeWebSocket } from '../../../clients/web/src/nodejs/websocket.js';
 import { create, endpoints, nobody, nodes, order, packageUrl, serverOf, someId, tcpServerOf, until }
   from '../support.mjs';
 
@@ -19,10 +18,10 @@ const groupOf = (name) => `aurora-room-${createHash('sha256').update(name).diges
 /** Returns a list to which each new WebSocket of this test is added. */
 function recordSockets(t) {
   const sockets = [], { WebSocket } = globalThis;
-  globalThis.WebSocket = class extends NodeWebSocket {
-    constructor(url) {
-      super(url);
-      sockets.push(Object.assign(this, { url: new URL(url), isClosed: false }));
+  globalThis.WebSocket = class extends WebSocket {
+    constructor(url, options) {
+      super(url, options);
+      sockets.push(Object.assign(this, { target: new URL(url), isClosed: false }));
     }
 
     close(code) {
@@ -143,7 +142,7 @@ test('a token in a URL goes only to that site, and a refusal by all is named', a
   await assert.rejects(joinRoom([`${sites[0].url}/access_token=one`, sites[1].url], 'name'),
                        { code: 'forbidden', message: /access token/ });
   assert.deepEqual(tokens, [new Set(['one']), new Set([undefined])]);
-  for (const { url } of sockets)
+  for (const { target: url } of sockets)
     assert.equal(url.searchParams.has('access_token'), sites[0].url.endsWith(url.port));
 });
 
@@ -154,7 +153,7 @@ test('the nodes of one cluster get one WebSocket', async (t) => {
   const room = await joinRoom(endpoints.map((url) => url.replace('127.0.0.1', 'localhost')), name);
   t.after(() => room.leave());
   const open = () =>
-    sockets.filter(({ url, isClosed }) => url.hostname === 'localhost' && !isClosed);
+    sockets.filter(({ target, isClosed }) => target.hostname === 'localhost' && !isClosed);
   await until(() => hellos.length > 1 && open().length === 1, 'one is left', 30000);
 });
 

@@ -5,7 +5,7 @@
  * IndexedDB stores the CryptoKey object, not the key's bytes. Node.js keeps it in a file. */
 import { bytesOfHex, hexOf } from './encoding.js';
 import { AuroraError } from './error.js';
-import { isNode, webCrypto } from './host.js';
+import { isNode } from './host.js';
 
 const DATABASE = 'aurora-p2p';
 const STORE = 'identities';
@@ -13,8 +13,8 @@ const ALGORITHM = { name: 'Ed25519' };
 /* What precedes the seed of an Ed25519 key in PKCS #8 (RFC 8410, section 7). */
 const PKCS8_PREFIX = '302e020100300506032b657004220420';
 
-export async function subtle() {
-  const found = (await webCrypto()).subtle;
+export function subtle() {
+  const found = globalThis.crypto?.subtle;
   if (found) return found;
   throw new AuroraError('no-identity', 'crypto.subtle is missing: this page is not in a secure ' +
     'context (https:, or http: on localhost), so it cannot use a self-certifying ID');
@@ -22,7 +22,7 @@ export async function subtle() {
 
 /** @returns {Promise<CryptoKeyPair>} */
 export async function keysMade() {
-  const webCrypto = await subtle();
+  const webCrypto = subtle();
   try {
     return /** @type {CryptoKeyPair} */ (
       await webCrypto.generateKey(ALGORITHM, false, ['sign', 'verify']));
@@ -34,7 +34,7 @@ export async function keysMade() {
 
 /** @param {string} seed in hexadecimal @returns {Promise<CryptoKeyPair>} */
 async function keysOfSeed(seed) {
-  const webCrypto = await subtle(), bytes = bytesOfHex(PKCS8_PREFIX + seed);
+  const webCrypto = subtle(), bytes = bytesOfHex(PKCS8_PREFIX + seed);
   const load = (/** @type {boolean} */ isExtractable) =>
     webCrypto.importKey('pkcs8', bytes, ALGORITHM, isExtractable, ['sign']);
   /* WebCrypto derives the public key only for an export. */
@@ -74,13 +74,13 @@ async function keysOf(name) {
 /* --- Opening and using keys ------------------------------------------------------------------ */
 
 /** Loads the keys with this name, or creates them.
- * @param {string} [name] @param {(name: string) => Promise<string>} [seedOf] reads a key file */
+ * @param {string} [name] @param {(name: string) => string} [seedOf] reads a key file */
 export async function openKeys(name, seedOf) {
-  await subtle(); /* throws if there is no WebCrypto */
+  subtle(); /* throws if there is no WebCrypto */
   const hasDatabase = typeof indexedDB !== 'undefined';
   try {
     if (hasDatabase) return await keysOf(name ?? 'default');
-    return await (isNode && name && seedOf ? keysOfSeed(await seedOf(name)) : keysMade());
+    return await (isNode && name && seedOf ? keysOfSeed(seedOf(name)) : keysMade());
   } catch (error) {
     if (error instanceof AuroraError) throw error;
     const what = hasDatabase ? 'IndexedDB cannot store the key' : `identity "${name}"`;
@@ -90,13 +90,13 @@ export async function openKeys(name, seedOf) {
 
 /** @param {CryptoKeyPair} keys @returns {Promise<string>} 64 hexadecimal digits */
 export async function publicHexOf({ publicKey }) {
-  return hexOf(new Uint8Array(await (await subtle()).exportKey('raw', publicKey)));
+  return hexOf(new Uint8Array(await subtle().exportKey('raw', publicKey)));
 }
 
 /** @param {CryptoKeyPair} keys @param {BufferSource} bytes
  * @returns {Promise<string>} 128 hexadecimal digits */
 export async function signWith({ privateKey }, bytes) {
-  return hexOf(new Uint8Array(await (await subtle()).sign(ALGORITHM, privateKey, bytes)));
+  return hexOf(new Uint8Array(await subtle().sign(ALGORITHM, privateKey, bytes)));
 }
 
 /** Returns the public key in hexadecimal, or undefined if the ID is none. @param {string} peerId */
@@ -106,7 +106,7 @@ export const publicKeyOf = (peerId) => /^ed25519:([0-9a-f]{64})$/.exec(peerId)?.
 export async function isSignedBy(peerId, signature, bytes) {
   try {
     if (typeof signature !== 'string' || !/^[0-9a-f]{128}$/.test(signature)) return false;
-    const webCrypto = await subtle(), publicKey = bytesOfHex(publicKeyOf(peerId) ?? '');
+    const webCrypto = subtle(), publicKey = bytesOfHex(publicKeyOf(peerId) ?? '');
     const key = await webCrypto.importKey('raw', publicKey, ALGORITHM, false, ['verify']);
     return await webCrypto.verify(ALGORITHM, key, bytesOfHex(signature), bytes);
   } catch {

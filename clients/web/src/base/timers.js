@@ -55,7 +55,7 @@ function fire(timer) {
 
 /** Like setTimeout, but not throttled, and Infinity means never. */
 export function setTimer(run, delayMs) {
-  const ms = Math.min(delayMs, LONGEST_MS);
+  const ms = Math.max(0, Math.min(delayMs, LONGEST_MS)); /* Node.js warns of a negative delay */
   const timer = { run, at: Date.now() + ms };
   if (delayMs === Infinity) return timer;
   if (isPage) waiting.add(timer);
@@ -84,7 +84,7 @@ export function setDeadline(run, delayMs) {
   const timer = setTimer(() => {
     const dueAt = performance.now() + reserveMs;
     timer.next = setTimer(() => {
-      timer.next = setTimer(run, Math.max(0, Math.min(performance.now() - dueAt, reserveMs)));
+      timer.next = setTimer(run, Math.min(performance.now() - dueAt, reserveMs));
     }, reserveMs);
   }, delayMs - reserveMs);
   return timer;

@@ -48,7 +48,7 @@ const CHANNEL_LIMITS = /** @type {const} */ (['maxRetransmits', 'maxPacketLifeTi
  * @property {() => Promise<any>} fetchServers
  * @property {boolean} [gathersEarly] connections can gather before their call, as in browsers
  * @property {(result: Result) => unknown} [onResult]
- * @property {(name: string) => Promise<string>} [identitySeedOf] reads a key file in Node.js
+ * @property {(name: string) => string} [identitySeedOf] reads a key file in Node.js
  *
  * @typedef {object} Pacing replaces the limit on unfinished calls
  * @property {number} setupsMax counts pending connect()s too

@@ -3,7 +3,6 @@
  *
  * clients/PROTOCOL.md, "Signed signals", describes the signed text. */
 import { bytesOfHex, encodeFields, encodeText, hexOf } from '../base/encoding.js';
-import { webCrypto } from '../base/host.js';
 import { isSignedBy } from '../base/identity_keys.js';
 import { candidatesOf } from './signals.js';
 
@@ -24,7 +23,7 @@ async function meaningOf(signal, offerSdp) {
   const { type, sdp, deflated } = description;
   if (deflated !== undefined) return [type, round, deflated, 'deflated'];
   if (type !== 'answer' || round !== 1) return [type, round, sdp, ''];
-  const hash = await (await webCrypto()).subtle.digest('SHA-256', encodeText(offerSdp));
+  const hash = await crypto.subtle.digest('SHA-256', encodeText(offerSdp));
   return [type, round, sdp, hexOf(new Uint8Array(hash))];
 }
 
@@ -44,7 +43,7 @@ export async function signSignal(identity, recipient, signal, offerSdp) {
 
 /** Returns why this runtime cannot check signatures, or null if it can. */
 export async function whyNoSignatures() {
-  const { subtle } = await webCrypto();
+  const subtle = globalThis.crypto?.subtle;
   if (!subtle) return 'this page has no WebCrypto; serve it with https: or from localhost';
   try {
     await subtle.importKey('raw', bytesOfHex(BASE_POINT), 'Ed25519', false, ['verify']);

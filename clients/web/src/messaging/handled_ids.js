@@ -27,9 +27,9 @@ function prune(fs, folder) {
   }
 }
 
-/** @param {string} peerId @returns {Promise<Store>} */
-async function fileStore(peerId) {
-  const [fs, path, crypto, os] = await Promise.all(['fs', 'path', 'crypto', 'os'].map(builtin));
+/** @param {string} peerId @returns {Store} */
+function fileStore(peerId) {
+  const [fs, path, crypto, os] = ['fs', 'path', 'crypto', 'os'].map(builtin);
   const state = process.env.XDG_STATE_HOME ?? '';
   const folder = path.join(path.isAbsolute(state) ? state : `${os.homedir()}/.local/state`,
                            'aurora', 'handled');
@@ -66,14 +66,14 @@ export class Handled {
   #store = null;
   #hasWarned = false;
 
-  /** Without this call, the ids are only in memory. Never rejects.
+  /** Without this call, the ids are only in memory. Never throws.
    * @param {string} peerId
    * @param {import('../../aurora.js').TokenStorage} [fallback] for workers, which lack
    *   localStorage */
-  async open(peerId, fallback) {
+  open(peerId, fallback) {
     try {
       const storage = isNode ? null : globalThis.localStorage ?? fallback;
-      this.#store = isNode ? await fileStore(peerId) : storage ? itemStore(storage) : null;
+      this.#store = isNode ? fileStore(peerId) : storage ? itemStore(storage) : null;
     } catch (error) {
       this.#warn(error);
     }

@@ -25,8 +25,7 @@ import { ReceivedMessage, Receiver } from './receiver.js';
 const ACKNOWLEDGE_MS = 500;
 const KEY_MAX_BYTES = 128;
 
-/** Returns a random idempotency key. It must be unique, but not secret. WebCrypto would have to be
- * awaited in Node.js 18, and later messages could then overtake this one. */
+/** Returns a random idempotency key. It must be unique, but not secret. */
 const randomKey = () => [0, 1, 2].map(() => Math.random().toString(36).slice(2)).join('');
 
 /** Acknowledges a message if the handler succeeds, and otherwise rejects it.
@@ -56,9 +55,8 @@ export class Messages {
   #onSignal;
   #receiver;
   #loops;
+  /** @type {(() => void) | null} opens the handled IDs at the first queued message */
   #open;
-  /** @type {Promise<void> | undefined} opens the handled IDs at the first queued message */
-  #opened;
   /** True until the program has a callback or a reader, or was warned that it has none. */
   #onlyObserves = true;
   /** The lease token at close(). @type {string | null | undefined} */
@@ -81,15 +79,16 @@ export class Messages {
     this.#listeners = listeners;
     this.#onSignal = onSignal;
     const handled = new Handled();
-    this.#open = async () => {
+    this.#open = () => {
+      this.#open = null;
       /* A peer with a random id is never restarted, and needs to store nothing. */
       if (options.peerId !== undefined || description.identity)
-        await handled.open(description.peerId, options.tokenStorage);
+        handled.open(description.peerId, options.tokenStorage);
     };
     this.#receiver = new Receiver(listeners, handled, (action, body) =>
       nodes.ask(this.#mailboxRequest(action, body)));
     this.#loops = new MessageLoops(this.#receiver);
-    nodes.on('withdrawn', ({ message }) => this.#inOrder(() => this.#receiver.withdraw(message)));
+    nodes.on('withdrawn', ({ message }) => this.#receiver.withdraw(message));
     nodes.on('message', ({ socket, said, text }) => this.#dispatch(socket, said, text));
   }
 
@@ -103,17 +102,9 @@ export class Messages {
       this.#onSignal(said.from, said.data.rtc);
       return;
     }
-    if (id !== undefined) this.#opened ??= this.#open();
-    this.#inOrder(() => {
-      this.#receiver.add(new Entry(socket, said, text));
-      if (id !== undefined && this.#onlyObserves) this.#warnOfObserver(id);
-    });
-  }
-
-  /** Keeps a step behind the messages that wait for the handled IDs. @param {() => void} step */
-  #inOrder(step) {
-    if (this.#opened) this.#opened.then(step);
-    else step();
+    if (id !== undefined) this.#open?.();
+    this.#receiver.add(new Entry(socket, said, text));
+    if (id !== undefined && this.#onlyObserves) this.#warnOfObserver(id);
   }
 
   /** @param {string} id */

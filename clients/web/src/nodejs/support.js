@@ -3,18 +3,29 @@
  *
  * They are given this object instead of importing it, so that a bundle for browsers can omit the
  * whole folder. It is harmless in a browser. */
+import { AuroraError } from '../base/error.js';
 import { isNode } from '../base/host.js';
-import { dispatcherFor } from './addresses.js';
+import { dispatcherFor, openWebSocket } from './connections.js';
 import { identitySeedOf } from './key_files.js';
 import { TokenFile } from './token_file.js';
 import { openConnection } from './webrtc_adapter.js';
-import { NodeWebSocket } from './websocket.js';
+
+/* As in `engines` of package.json, of which npm only warns. */
+const NODE_MIN = 26;
+
+/* Deno and Bun also report a version of Node.js, but have their own fetch() and WebSocket. Old
+ * versions of Node.js have no `navigator`. */
+const isNodeItself = isNode && /^node/i.test(globalThis.navigator?.userAgent ?? 'node');
+
+if (isNodeItself && parseInt(process.versions.node, 10) < NODE_MIN)
+  throw new AuroraError('unsupported', `aurora-p2p needs Node.js ${NODE_MIN} or later, but this ` +
+    `is ${process.versions.node}; upgrade Node.js`);
 
 /** @typedef {typeof nodejs} NodeSupport */
 
 export const nodejs = {
-  WebSocket: isNode ? NodeWebSocket : null,
-  dispatcherFor: isNode ? dispatcherFor : null,
+  openWebSocket: isNodeItself ? openWebSocket : null,
+  dispatcherFor: isNodeItself ? dispatcherFor : null,
   openConnection,
   identitySeedOf,
 

@@ -24,8 +24,8 @@ export class TokenFile {
   }
 
   /** Returns the token to use now. A pipe is read only once, because it would then block. */
-  async read() {
-    const fs = await builtin('fs'), options = this.#options;
+  read() {
+    const fs = builtin('fs'), options = this.#options;
     try {
       if (this.#latest && !fs.statSync(this.#path).isFile()) return options.apiKey;
       const token = TOKEN.exec(fs.readFileSync(this.#path, 'utf8'))?.[1];
@@ -58,7 +58,7 @@ export class TokenFile {
    * @template T @param {() => Promise<T>} attempt @param {unknown} firstError
    * @returns {Promise<T>} */
   async use(attempt, firstError = null) {
-    const token = await this.read();
+    const token = this.read();
     return attempt().catch((error) => {
       if (!this.replace(token, error)) throw error;
       if (firstError) throw firstError;

@@ -22,10 +22,6 @@ const WERIFT_FAULT = 'werift does not check who is at the other end of a connect
 /* The library buffers up to 1 MiB for each channel, so this allows for 200 MB per second. */
 const BUFFER_POLL_MS = 5;
 
-/** @type {any} */
-let events;
-if (isNode) builtin('events').then((module) => { events = module; });
-
 /** held_events.js copies an event with its constructor. */
 class PeerEvent extends Event {
   /** @param {string} type @param {any} [fields] */
@@ -49,7 +45,8 @@ function standIn(native, types, prepare, members, isSliced = false) {
   /** @param {Event} event */
   const dispatch = (event) => target.dispatchEvent(event);
   const deliver = isSliced ? inSlices(dispatch) : dispatch;
-  events?.setMaxListeners(Infinity, target); /* each pending transfer listens for `close` */
+  /* Each pending transfer listens for `close`. */
+  if (isNode) builtin('events').setMaxListeners(Infinity, target);
   for (const type of types) {
     handlers[`on${type}`] = null;
     native.addEventListener(type, (/** @type {any} */ fields) => {

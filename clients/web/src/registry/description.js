@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* description.js - a peer's description, and the token that protects its lease */
 import { AuroraError } from '../base/error.js';
-import { isNode, webCrypto } from '../base/host.js';
+import { isNode } from '../base/host.js';
 import { checkNames } from '../base/options.js';
 import { checkFields, metadataText, registrationBody } from '../base/query.js';
 import { isPage, msOf } from '../base/timers.js';
@@ -214,12 +214,12 @@ export class Description {
     if (identity) return leaseTokenOf(identity);
     if (isNode && this.#options.peerId !== undefined && !this.#options.tokenStorage)
       try {
-        return await tokenOf(peerId);
+        return tokenOf(peerId);
       } catch (error) {
         console.warn(`aurora: ${peerId}: cannot store the lease secret, so a restart after a ` +
           `crash must wait for the lease to expire; pass a leaseToken: ${error.message}`);
       }
-    return hexOf((await webCrypto()).getRandomValues(new Uint8Array(16)));
+    return hexOf(crypto.getRandomValues(new Uint8Array(16)));
   }
 
   /** Returns the lease token, and creates it if necessary. Stores it before sending it to any node,

@@ -42,6 +42,6 @@ export class Identity {
 export async function leaseTokenOf(identity) {
   const signature = await identity.sign(new TextEncoder().encode('lease'));
   const bytes = bytesOfHex(signature);
-  const digest = await (await subtle()).digest('SHA-256', bytes);
+  const digest = await subtle().digest('SHA-256', bytes);
   return hexOf(new Uint8Array(digest)).slice(0, 32);
 }

@@ -467,8 +467,8 @@ export class Registration {
 
   /* A connection keeps its access token. Reconnecting could interrupt a job or a message, so a
    * socket with other uses switches only when the node closes it. */
-  async #followToken() {
-    const token = await this.#nodes.tokenFile?.read(), { socket } = this;
+  #followToken() {
+    const token = this.#nodes.tokenFile?.read(), { socket } = this;
     const isPlain = socket?.isIdle && socket.uses.size === 1
       && !this.#roles().listens && !this.#jobsAtOnce;
     if (isPlain && socket.apiKey !== token) socket.close();

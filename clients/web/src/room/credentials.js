@@ -2,7 +2,6 @@
 /* credentials.js - what a member needs before it joins: its keys, and the proof of its identity */
 import { encodeFields } from '../base/encoding.js';
 import { AuroraError } from '../base/error.js';
-import { webCrypto } from '../base/host.js';
 import { isSignedBy, openKeys, publicHexOf, signWith } from '../base/identity_keys.js';
 import { isPage } from '../base/timers.js';
 import { packageFaultOf } from '../call/manager.js';
@@ -39,8 +38,7 @@ function checkPackage(platform) {
 /** @param {string} name @param {Wanted} options @param {Platform} platform
  * @returns {Promise<Credentials>} */
 export async function createCredentials(name, { password, identity, verify = true }, platform) {
-  const crypto = await webCrypto();
-  if (!crypto.subtle)
+  if (!globalThis.crypto?.subtle)
     throw new AuroraError('insecure-context', 'rooms need a page with https:, or on localhost');
   if (verify && !isPage) checkPackage(platform);
   const [cipher, signer] = await Promise.all(

@@ -321,7 +321,7 @@ export class Nodes extends Emitter {
    * would keep a program from exiting. */
   async #opened() {
     const { signal } = this.options;
-    if (this.tokenFile) await this.tokenFile.read();
+    this.tokenFile?.read();
     this.#hasTimedOut = false;
     if (!this.mayOpen) return null;
     const followsHttp = this.#hasHttpWorked;

@@ -194,9 +194,7 @@ function codeOf(status, said) {
  */
 export async function responseOf(endpoint, deadline, request) {
   const { apiKey, body, headers, maxBytes, method, nodejs, path } = request;
-  const dispatcher = nodejs?.dispatcherFor
-    ? await nodejs.dispatcherFor(endpoint, request.ownsConnection ? deadline.signal : undefined)
-    : undefined;
+  const dispatcher = request.ownsConnection && nodejs?.dispatcherFor?.(deadline.signal);
   const response = await fetch(endpoint + path, {
     ...(dispatcher && { dispatcher }),
     method: method ?? 'GET', mode: 'cors', credentials: 'omit', cache: 'no-store',

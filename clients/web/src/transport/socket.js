@@ -140,14 +140,13 @@ export class Socket {
   static async open(endpoint, options, tell) {
     const { apiKey, signal } = options, beganAt = performance.now();
     const query = apiKey ? `?access_token=${encodeURIComponent(apiKey)}` : '';
-    const Web = globalThis.WebSocket ?? options.nodejs?.WebSocket;
+    const url = `${endpoint.replace(/^http/, 'ws')}/v1/connect${query}`;
     /** @type {any} */
     let web = null;
     let forgetSignal = () => {};
     const socket = await within(ATTEMPT_MS, new Promise((resolve) => {
-      web = new Web(`${endpoint.replace(/^http/, 'ws')}/v1/connect${query}`);
+      web = options.nodejs?.openWebSocket?.(url) ?? new WebSocket(url);
       web.onopen = () => resolve(new Socket(web, endpoint, tell, { ...options, beganAt }));
-      /* Listen for both events, because Node.js fires only one of them if connecting fails. */
       web.onerror = web.onclose = () => resolve(null);
       forgetSignal = onAbort(signal, () => resolve(null));
     }), setDeadline);
@@ -180,7 +179,6 @@ export class Socket {
   ask(type, message = {}, { hear, deadline, moved } = {}) {
     return new Promise((resolve, reject) => {
       const id = NAMED.has(type) ? String(++this.#lastId) : undefined;
-      /* Keep `...message` last: otherwise Node.js 20 takes 4 us instead of 0.1 for the object. */
       const said = typeof message === 'string' ? message : jsonOf({ type, id, ...message });
       const text = () => (!deadline ? said
         : `{"timeout_ms":${Math.max(1, deadline.until - Date.now())},${said.slice(1)}`);
