@@ -57,7 +57,6 @@ struct driver {
     void *hear_context;
     driver_filter *filter;
     void *filter_context;
-    uint64_t disk_failed_ms; /* when the disk was last seen failing, or 0 */
     bool is_joined, is_alone, is_synced, is_held, is_large, joins_senders;
     enum driver_end end;
 };
@@ -268,21 +267,6 @@ static void driver_on_readable(void *context, unsigned ready)
     driver_receive(socket->driver, socket->number);
 }
 
-/* Tells the other nodes when this one can no longer save its data, and when it can again. A nearly
- * full disk may fail intermittently, so it only counts as recovered after DISK_WELL_MS without
- * failures. */
-static void tell_disk(struct driver *driver, struct gossip_time now)
-{
-    if (driver->saver.store != NULL && store_health(driver->saver.store) == SAVE_FAILED) {
-        driver->disk_failed_ms = now.mono_ms;
-        gossip_set_disk(driver->gossip, now, DISK_FAILING);
-    } else if (driver->disk_failed_ms != 0 &&
-               now.mono_ms - driver->disk_failed_ms >= DISK_WELL_MS) {
-        driver->disk_failed_ms = 0;
-        gossip_set_disk(driver->gossip, now, DISK_OK);
-    }
-}
-
 /* Runs the gossip core's timers, but reads all sockets first. If this thread has waited for a CPU,
  * some answers may have arrived in time and still be unread; without this, they would count as
  * late. */
@@ -294,7 +278,7 @@ static void on_deadline(void *context)
         driver_receive(driver, i);
     struct gossip_time now = driver_now();
     driver->armed_ms = 0;
-    tell_disk(driver, now);
+    saver_announce_health(&driver->saver, driver->gossip, now);
     gossip_tick(driver->gossip, now);
     driver_drain(driver, now);
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* saver.c - carries out the decisions of gossip/saving.h in the files of the data directory, and
- * watches the speed of the disk */
+ * watches the speed and health of the disk */
 #include "node/cluster/saver.h"
 
 #include <stdlib.h>
@@ -247,4 +247,17 @@ void saver_free(struct saver *saver)
     buffer_free(&saver->former_members);
     loop_wake_stop(&saver->progress);
     loop_timer_stop(&saver->timeout);
+}
+
+/* A nearly full disk may fail intermittently, so it only counts as recovered after DISK_WELL_MS
+ * without failures. */
+void saver_announce_health(struct saver *saver, struct gossip *gossip, struct gossip_time now)
+{
+    if (saver->store != NULL && store_health(saver->store) == SAVE_FAILED) {
+        saver->failed_ms = now.mono_ms;
+        gossip_set_disk(gossip, now, DISK_FAILING);
+    } else if (saver->failed_ms != 0 && now.mono_ms - saver->failed_ms >= DISK_WELL_MS) {
+        saver->failed_ms = 0;
+        gossip_set_disk(gossip, now, DISK_OK);
+    }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* saver.h - carries out the decisions of gossip/saving.h in the files of the data directory, and
- * watches the speed of the disk */
+ * watches the speed and health of the disk */
 #pragma once
 
 #include "base/buffer.h"
@@ -16,6 +16,7 @@ struct saver {
     struct buffer former_members;
     struct save_wait probe; /* measures the disk, even if no client is waiting */
     uint64_t slow_until_ms;
+    uint64_t failed_ms;        /* when the disk was last seen failing, or 0 */
     struct loop_wake progress; /* sent by the threads that write the files */
     struct loop_timer timeout;
     void (*on_saved)(void *context);
@@ -34,3 +35,5 @@ void saver_free(struct saver *);
 void saver_on_event(struct saver *, const struct gossip_event *);
 /* Call this after each batch of events. */
 void saver_write_ends(struct saver *);
+/* Tells the other nodes when this one can no longer save its data, and when it can again. */
+void saver_announce_health(struct saver *, struct gossip *, struct gossip_time now);
