@@ -4,7 +4,7 @@
 #include "sim/scenarios/storm.h"
 
 /* How long a world runs after the faults. The model compares nodes after 15 s of contact. */
-enum { COMPARE_S = 30 };
+static constexpr double COMPARE_S = 30;
 
 /* Half of the networks are slow, so that more writes overlap, and some also lose packets. */
 static void writes_change(const struct run *run, struct cluster_options *options)

@@ -9,8 +9,9 @@
 
 enum {
     FAULT_GAP_S = 30, /* between the faults of SCHEDULE_SINGLE */
-    REJOIN_S = 60,    /* how long a node may stay out of contact after the faults */
 };
+/* How long a node may stay out of contact after the faults. */
+static constexpr double REJOIN_S = 60;
 
 void storm_schedule(struct storm *storm, struct storm_event *event, uint64_t at_us)
 {
