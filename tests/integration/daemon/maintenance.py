@@ -30,7 +30,6 @@ import python_stage  # noqa: F401  (makes aurora_p2p importable)
 from aurora_p2p import AuroraError, AuroraP2PClient
 from balancer import Balancer, Place, balancer
 from harness import BUILD, Cluster, Node, TimedOut, aurora, wait_until
-from test_web_module import websocket_option
 
 HEARTBEAT_S = 5  # for clients with a WebSocket, which also carries the heartbeats
 # TTL for clients without a WebSocket. They send a heartbeat every 75 s, like programs that do not
@@ -203,10 +202,9 @@ class WebClients:
     def __init__(
         self, urls: Sequence[str], ids: Sequence[str], everybody: Sequence[str], faults: Faults
     ) -> None:
-        option = websocket_option() or ""
         self.faults = faults
         self.process = subprocess.Popen(
-            ["node", *option.split(), "--no-warnings", str(SCRIPT), str(BUILD / "web")],
+            ["node", "--no-warnings", str(SCRIPT), str(BUILD / "web")],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
         )  # fmt: skip
         self.say(json.dumps({"endpoints": urls, "ids": ids, "everybody": everybody,

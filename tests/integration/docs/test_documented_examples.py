@@ -23,7 +23,6 @@ import pages
 from dialogue import LINE_TIMEOUT_S, Program
 from own_network import own_loopback, own_network  # noqa: F401 (a fixture)
 from python_stage import CLIENT
-from test_web_module import websocket_option
 
 pytestmark = pytest.mark.extended("needs a browser")
 
@@ -162,7 +161,7 @@ def run_sh(programs: Programs, text: str) -> None:
 def run_js(programs: Programs, text: str) -> None:
     shutil.copytree(harness.BUILD / "web", programs.folder / "node_modules" / "aurora-p2p")
     (programs.folder / "example.mjs").write_text(text)
-    programs.start("node", "example.mjs", NODE_OPTIONS=websocket_option() or "")
+    programs.start("node", "example.mjs", NODE_OPTIONS="")
 
 
 def open_page(programs: Programs, url: str, windows: int, **variables: str) -> None:
