@@ -70,7 +70,8 @@ class Control:
 
 
 def node_tests(name, cluster=None, nodes=0):
-    """Runs one test file, with this many nodes."""
+    """Runs one test file, with this many nodes. A name that two files have needs its folder."""
+    (file,) = TESTS.rglob(f"{name}.test.mjs")
     environment = {**os.environ, "AURORA_BUILD": str(BUILD), "NODE_OPTIONS": ""}
     control = None
     if nodes:
@@ -81,7 +82,7 @@ def node_tests(name, cluster=None, nodes=0):
             "AURORA_NODES": json.dumps(control.urls()),
         }
     try:
-        output = run("node", next(TESTS.rglob(f"{name}.test.mjs")), env=environment, cwd=ROOT)
+        output = run("node", file, env=environment, cwd=ROOT)
     finally:
         if control:
             control.close()
@@ -92,8 +93,8 @@ def node_tests(name, cluster=None, nodes=0):
 # --- Tests of the JavaScript module ---
 
 
-@pytest.mark.parametrize("name", ["vectors", "errors", "nodes", "stream", "crowd", "old_nodes",
-                                  "sites", "rust_glue"])
+@pytest.mark.parametrize("name", ["vectors", "errors", "nodes", "stream", "transport/crowd",
+                                  "old_nodes", "sites", "rust_glue"])
 def test_without_nodes(name):
     node_tests(name)
 
@@ -135,6 +136,27 @@ def test_changes_of_tracks_in_simulated_time():
 @pytest.mark.parametrize("name", ["functions", "client", "connect", "jobs", "life", "program"])
 def test_with_three_nodes(cluster, name):
     node_tests(name, cluster, 3)
+
+
+@pytest.mark.parametrize("name", ["event_bursts", "hostile_signals", "ignored_restarts",
+                                  "private_candidates", "spare_connection", "verification"])
+def test_rules_of_calls(name):
+    node_tests(name)
+
+
+@pytest.mark.parametrize("name", ["drain", "durations", "load", "parts", "pool", "pool/crowd",
+                                  "selection"])
+def test_requests_and_pools(name):
+    node_tests(name)
+
+
+def test_every_file_is_run():
+    sources = [path.read_text() for path in pathlib.Path(__file__).parent.glob("test_*.py")]
+    named = {name for source in sources if "node_tests(" in source
+             for name in re.findall(r'"([\w/]+)"', source)}  # fmt: skip
+    for file in TESTS.rglob("*.test.mjs"):
+        name = file.name.removesuffix(".test.mjs")
+        assert {name, f"{file.parent.name}/{name}"} & named, file
 
 
 def test_an_old_nodejs_is_refused():

@@ -6,8 +6,9 @@ import { isPage } from './timers.js';
 export const isNode = !isPage && typeof process !== 'undefined' && Boolean(process.versions?.node);
 
 /** Returns a built-in module of Node.js. Bundlers for browsers would try to include an imported
- * one. @param {string} name */
-export const builtin = (name) => /** @type {any} */ (process).getBuiltinModule(name);
+ * one.
+ * @param {string} name @returns {any} */
+export const builtin = (name) => process.getBuiltinModule(name);
 
 /** Returns the option `RTCPeerConnection`. @param {{RTCPeerConnection?: any}} options */
 export function connectionClassOf(options) {

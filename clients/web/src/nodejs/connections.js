@@ -44,7 +44,7 @@ export function openWebSocket(url) {
     ending.abort();
     if (dispatcher) return;
     /* A connection of the program's dispatcher is out of reach, so only stop waiting for it. */
-    /** @type {any} */ (process).unref(web);
+    process.unref(web);
     web.onclose?.(new CloseEvent('close', { code: CLOSE_ABNORMAL }));
   };
   web.close = (code) => {
