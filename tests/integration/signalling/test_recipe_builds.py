@@ -20,7 +20,7 @@ RECIPES = ["peerjs", "y-webrtc", "trystero-ws-relay", "trystero-torrent", "webto
 BUILD_TIMEOUT_S = 300
 
 
-@pytest.mark.parametrize("version", [5, 6, 7])
+@pytest.mark.parametrize("version", [5, 6, 7, 8])
 def test_vite_builds_every_recipe(version: int) -> None:
     """The configuration only lists the pages, and names the substitute for one package."""
     vite = npm.installed(BUNDLERS) / f"node_modules/vite{version}/bin/vite.js"

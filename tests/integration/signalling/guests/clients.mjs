@@ -4,7 +4,7 @@
  *
  * Two clients in the same room connect to each other and exchange their names. ../apps runs the
  * same libraries in browsers. */
-import TrackerClient from 'bittorrent-tracker/client.js';
+import TrackerClient from 'bittorrent-tracker/client';
 import peerjsLibrary from 'peerjs';
 import { WebrtcProvider } from 'y-webrtc';
 import * as Y from 'yjs';

@@ -5,7 +5,7 @@
  * standard input. */
 import { once } from 'node:events';
 import { createServer } from 'node:net';
-import { Server as TrackerServer } from 'bittorrent-tracker';
+import TrackerServer from 'bittorrent-tracker/server';
 import { PeerServer } from 'peer';
 
 const host = '127.0.0.1';
