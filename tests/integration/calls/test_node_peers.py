@@ -167,9 +167,10 @@ def test_closing_the_connection_closes_its_channels(stage: Stage, package: str) 
 
 @pytest.mark.parametrize("urls, expected", [
     ([], None), (["turn:127.0.0.1:3478"], None), (["stun:127.0.0.1:3478"], ["127.0.0.1", 3478])])
-def test_werift_uses_only_listed_stun_servers(urls: list[str], expected: Any) -> None:
+@pytest.mark.parametrize("package", [WERIFT, "werift-0.24"])  # which has no option for this
+def test_werift_uses_only_listed_stun_servers(package: str, urls: list[str], expected: Any) -> None:
     program = npm.installed(SOURCES) / "stun_server.mjs"
-    assert json.loads(run("node", program, ROOT / "clients/web", *urls)) == expected
+    assert json.loads(run("node", program, ROOT / "clients/web", package, *urls)) == [expected] * 2
 
 
 @pytest.mark.release_check("tests/web/call/verification.test.mjs has the rule")

@@ -15,8 +15,9 @@ const EVENT_FIELDS =
   ['data', 'error', 'candidate', 'channel', 'track', 'streams', 'receiver', 'transceiver'];
 /* These identify node-datachannel, @roamhq/wrtc and werift. */
 const PACKAGE_MEMBERS = ['ext_maxDataChannelId', '_pc', 'onIceCandidate'];
-/* werift compares the certificate's fingerprint, but checks no signature of the DTLS handshake. So
- * whoever has seen the certificate can pose as its owner. */
+/* werift 0.24 compares the certificate's fingerprint, but checks no signature of the DTLS
+ * handshake. So whoever has seen the certificate can pose as its owner. 0.29 has such checks, but
+ * no test here shows that they reject an impostor, so every version counts as unable to verify. */
 const WERIFT_FAULT = 'werift does not check who is at the other end of a connection; ' +
   'use @roamhq/wrtc or node-datachannel';
 /* The library buffers up to 1 MiB for each channel, so this allows for 200 MB per second. */
@@ -101,10 +102,15 @@ function adaptChannel(native, isSliced) {
 }
 
 /** Without a STUN server, werift would reveal the program's address and each call to Google's.
- * It has no option against that. @param {any} native one of its connections */
+ * Version 0.24 has no option against that, and one `stunServer`; 0.29 has a list.
+ * @param {any} native one of its connections */
 function removeDefaultStunServer(native) {
-  for (const { connection: agent } of native.iceTransports ?? [])
-    if (agent?.options && !agent.options.stunServer) agent.stunServer = undefined;
+  for (const { connection: agent } of native.iceTransports ?? []) {
+    const options = agent?.options;
+    if (!options) continue;
+    options.useDefaultStunServer = false; /* an ICE restart derives the servers again */
+    if (!options.stunServer && !options.stunServers?.length) agent.stunServer = undefined;
+  }
 }
 
 /** @param {any} native a new connection @returns {RTCPeerConnection} */
