@@ -153,7 +153,7 @@ static void random_change(unsigned router_names)
         const char *service;
     } recent[4];
     unsigned slot = roll(4);
-    char id[8], metadata[TEXT_BYTES] = "";
+    char id[8], metadata[2 * TEXT_BYTES];
 
     snprintf(id, sizeof id, "p%u", roll(PEERS));
     if (roll(6) == 0) {
@@ -164,8 +164,9 @@ static void random_change(unsigned router_names)
         random_labels(recent[slot].labels, router_names);
         recent[slot].service = PICK(services);
     }
-    ADD(metadata, "{\"created\":\"%u\",\"compose_project\":\"%s\",\"labels\":{%s}}", roll(6),
-        PICK(projects), recent[slot].labels);
+    (void)snprintf(metadata, sizeof metadata,
+                   "{\"created\":\"%u\",\"compose_project\":\"%s\",\"labels\":{%s}}", roll(6),
+                   PICK(projects), recent[slot].labels);
     site_put(id, recent[slot].service, roll(4) == 0 ? STAGE_OTHER : STAGE_OWN, metadata,
              roll(4) != 0);
 }
@@ -321,11 +322,12 @@ struct shape {
 
 static void shape_put(const struct shape *shape, unsigned number, unsigned version)
 {
-    char id[16], metadata[TEXT_BYTES] = "";
+    char id[16], metadata[2 * TEXT_BYTES];
 
     snprintf(id, sizeof id, "site%u", number);
-    ADD(metadata, "{\"created\":\"%05u\",\"compose_project\":\"%s\",\"labels\":{", number,
-        shape->has_one_project ? "all" : id);
+    (void)snprintf(metadata, sizeof metadata,
+                   "{\"created\":\"%05u\",\"compose_project\":\"%s\",\"labels\":{", number,
+                   shape->has_one_project ? "all" : id);
     for (int is_tls = 0; is_tls < 2; is_tls++) {
         char router[48];
 
