@@ -39,7 +39,8 @@ export function dispatcherFor(signal) {
 /** Returns a WebSocket whose close() takes at most CLOSING_MS. @param {string} url */
 export function openWebSocket(url) {
   const ending = new AbortController(), dispatcher = dispatcherFor(ending.signal);
-  const web = new WebSocket(url, dispatcher && { dispatcher }), close = web.close.bind(web);
+  const web = new WebSocket(url, /** @type {any} */ (dispatcher && { dispatcher }));
+  const close = web.close.bind(web);
   const end = () => {
     ending.abort();
     if (dispatcher) return;
