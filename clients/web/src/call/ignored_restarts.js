@@ -17,7 +17,9 @@ export function repeatIgnoredRestarts(negotiation, connection, timers) {
   /** The first candidate of the latest ICE generation. @type {RTCIceCandidate | undefined} */
   let first;
   const repeatIfIgnored = () => {
-    const local = connection.sctp?.transport.iceTransport.getSelectedCandidatePair?.()?.local;
+    /** @type {any} older versions of TypeScript do not know getSelectedCandidatePair() */
+    const transport = connection.sctp?.transport.iceTransport;
+    const local = transport?.getSelectedCandidatePair?.()?.local;
     const isIgnored = local && local.usernameFragment !== first?.usernameFragment;
     if (isIgnored && negotiation.state === 'connected') negotiation.restart();
   };
