@@ -322,12 +322,11 @@ struct shape {
 
 static void shape_put(const struct shape *shape, unsigned number, unsigned version)
 {
-    char id[16], metadata[2 * TEXT_BYTES];
+    char id[16], metadata[TEXT_BYTES] = "";
 
     snprintf(id, sizeof id, "site%u", number);
-    (void)snprintf(metadata, sizeof metadata,
-                   "{\"created\":\"%05u\",\"compose_project\":\"%s\",\"labels\":{", number,
-                   shape->has_one_project ? "all" : id);
+    ADD(metadata, "{\"created\":\"%05u\",\"compose_project\":\"%s\",\"labels\":{", number,
+        shape->has_one_project ? "all" : id);
     for (int is_tls = 0; is_tls < 2; is_tls++) {
         char router[48];
 
