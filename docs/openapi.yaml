@@ -2061,7 +2061,8 @@ components:
         outage: {$ref: "#/components/schemas/Loss"}
         failure: {$ref: "#/components/schemas/Loss"}
         expected: {type: integer, format: int32, description: Only for a known service}
-        missing: {type: integer, format: int32, description: "`expected` minus the healthy and unknown peers, and at least 0"}
+        missing: {type: integer, format: int32, description: "`expected` minus the healthy and unknown peers that count, and at least 0"}
+        loopback: {type: integer, format: int32, description: "Healthy and unknown peers that do not count, because of their loopback address"}
         losses:
           type: array
           description: Only for a single service; the newest comes first

@@ -135,6 +135,7 @@ struct connect_terms {
     bool confirms;     /* the client confirms messages with an id; they are stored until then */
     bool is_deaf;  /* the client does not listen: messages with an id must wait for one that does */
     bool is_agent; /* the client gets no jobs or messages from strangers (caller.is_stranger) */
+    bool refuses_loopback; /* the peer must not be listed where other machines cannot reach it */
 };
 
 /* Returns how often the lease is renewed. A peer that ends with its connection is renewed more

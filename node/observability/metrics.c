@@ -274,7 +274,7 @@ static void put_missing(struct buffer *out, const struct api *api)
     struct known_table known = known_services_copy(api->options.services, false);
 
     head_put(out, "service_missing_peers", "gauge",
-             "Expected instances of a known service, minus its healthy and unknown peers");
+             "Expected instances of a known service, minus those that it has");
     for (size_t i = 0; i < known.count; i++) {
         const struct service_row row = {.name = span_of_text(known.entries[i].name)};
 

@@ -4,7 +4,9 @@
 
 #include <stdio.h>
 
+#include "node/cluster/view/choice.h"
 #include "node/cluster/view/peer_machine.h"
+#include "node/cluster/view/service_loopback.h"
 #include "node/registry/api/departures.h"
 
 /* Records of one service to decode. If it has more broken peers, the last change stays unknown. */
@@ -54,6 +56,7 @@ static void cause_set(struct cause_search *search, const struct record *record, 
              machine.len > 0 ? (const char *)machine.data : "");
     snprintf(cause->text, sizeof cause->text, "%.*s: %s", (int)id.len, (const char *)id.data,
              reason);
+    cause->is_loopback = false;
 }
 
 static void departure_consider(struct cause_search *search, enum evidence kind,
@@ -126,6 +129,33 @@ static void peers_consider(struct cause_search *search, const struct service_row
     search->lacks_times |= remaining > 0;
 }
 
+/* An instance that registers at a loopback address is like one that departs, so the later of the
+ * two is the cause: an old tunnel does not explain why a server is missing. */
+static void loopback_consider(struct cause_search *search, struct span name)
+{
+    const struct peer_order *peers = &view_archetype_find(search->view, name)->peers;
+    struct peer_order_place place = peer_order_after(peers, span_of("", 0));
+    const struct view_peer *peer;
+    char tag[NUMBER_HEX_SIZE];
+    struct record record;
+    size_t decoded = 0;
+
+    while (decoded < CAUSE_RECORDS_MAX && (peer = peer_order_next(peers, &place)) != NULL) {
+        search->cost++;
+        if (!choice_has_loopback_address(peer))
+            continue;
+        decoded++;
+        statement_record_of(peer->record, &record);
+        if (!service_health_is_loopback_server(&record) ||
+            !evidence_add(search, EVIDENCE_DEPARTURE, record.registered_at_ms))
+            continue;
+        cause_set(search, &record, view_node_name(search->view, record.home, tag),
+                  "other machines cannot reach its loopback address");
+        search->cause->is_loopback = true;
+    }
+    search->cost += decoded * RECORD_COST;
+}
+
 size_t problem_cause_find(const struct api *api, const struct service_row *row,
                           uint64_t declared_wall_ms, struct problem_cause *out)
 {
@@ -145,6 +175,8 @@ size_t problem_cause_find(const struct api *api, const struct service_row *row,
         out->last_change_wall_ms = 0;
         return search.cost;
     }
+    if (search.best == EVIDENCE_NONE && service_loopback_uncounted(&api->view, row->name) > 0)
+        loopback_consider(&search, row->name);
     if (departures_of_service(api->departures, row->name, &last, 1) == 1) {
         const struct view_peer *peer = view_peer_find_operators(
             &api->view, statement_peer_id_of(blob_span(last->loss.record)));
@@ -153,7 +185,7 @@ size_t problem_cause_find(const struct api *api, const struct service_row *row,
         if ((peer == NULL || !view_peer_has(peer, row->name)) &&
             (row->status != SERVICE_UP || last->wall_ms >= declared_wall_ms))
             departure_consider(&search, EVIDENCE_DEPARTURE, last);
-        if (row->status == SERVICE_ABSENT)
+        if (service_health_is_empty(row))
             cause_note_maintenance(out, last);
     }
     if (search.lacks_times || search.best == EVIDENCE_NONE)

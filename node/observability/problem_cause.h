@@ -10,6 +10,7 @@ struct problem_cause {
     char text[PEER_ID_MAX_BYTES + sizeof ": " + HEALTH_TEXT_BYTES];
     uint64_t first_failure_wall_ms; /* of the instances that are still failing or lost */
     uint64_t last_change_wall_ms;   /* when the service last had an instance taken away */
+    bool is_loopback;               /* the instance works, but only at a loopback address */
     bool is_stopped_in_maintenance; /* it has no instance, and its last one left in maintenance */
     uint64_t maintenance_node;      /* the tag of the node, if that was a machine's maintenance */
 };

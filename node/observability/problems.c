@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/shell.h"
 #include "node/cluster/known_services.h"
+#include "node/cluster/view/service_loopback.h"
 #include "node/observability/container_problems.h"
 #include "node/observability/crashes.h"
 #include "node/observability/failure_series.h"
@@ -34,7 +35,7 @@
 
 /* The cause is searched again as soon as one of these changes. */
 struct cause_inputs {
-    uint64_t status, failing, maintenance, lost, missing, declared_wall_ms;
+    uint64_t status, failing, maintenance, lost, missing, loopback, declared_wall_ms;
 };
 
 struct tracked_problem {
@@ -69,12 +70,23 @@ struct problem_tracker {
     struct crashes crashes;
 };
 
+/* A new service is not expected to have an instance yet. But while it runs, this machine should be
+ * able to use it, unless an administrator has set the number. `known` may be NULL. */
+static uint32_t service_expected(const struct view *view, const struct known_entry *known)
+{
+    if (known == NULL)
+        return 0;
+    if (known->expected > 0 || known->stamp_ms != 0)
+        return known->expected;
+    return service_loopback_uncounted(view, span_of_text(known->name)) > 0 ? 1 : 0;
+}
+
 /* The rule for a service. One whose peers are all in maintenance is neither down nor absent,
- * so it can only be short of instances. */
+ * so it can only be short of instances. The same holds if it works on other machines' loopback. */
 static enum severity service_severity(const struct view *view, const struct service_row *row,
                                       uint32_t expected)
 {
-    if (row->status == SERVICE_DOWN || (row->status == SERVICE_ABSENT && expected > 0))
+    if (row->status == SERVICE_DOWN || (service_health_is_empty(row) && expected > 0))
         return SEVERITY_CRITICAL;
     if (row->status == SERVICE_DEGRADED || service_rows_missing(view, row->name, expected) > 0)
         return SEVERITY_WARNING;
@@ -142,11 +154,15 @@ char *problem_next_step(const struct problem *problem, char out[PROBLEM_TEXT_BYT
     struct span name = problem->name;
     const char *step = "aurora why --service ", *prefix = shell_operand_prefix(name), *end = "";
 
-    if (problem->row.status == SERVICE_ABSENT) {
+    if (service_health_is_empty(&problem->row)) {
         step = "start it, or run: sudo aurora services --retire ";
         prefix = "";
-    } else if (problem->row.status == SERVICE_UP && problem->row.counts[PEERS_MAINTENANCE] == 0 &&
-               problem->failures <= 1) {
+    } else if (problem->cause->is_loopback) {
+        step = "make the server listen on 0.0.0.0, or run: sudo aurora services --expect ";
+        prefix = "";
+        end = "=COUNT";
+    } else if ((problem->row.status == SERVICE_UP || problem->row.status == SERVICE_ABSENT) &&
+               problem->row.counts[PEERS_MAINTENANCE] == 0 && problem->failures <= 1) {
         step = "start an instance, or run: sudo aurora services --expect ";
         prefix = "";
         end = "=COUNT";
@@ -205,7 +221,7 @@ static struct problem tracked_report(const struct api *api, const struct tracked
 {
     struct problem problem = tracked->problem;
 
-    if (tracked->is_known || problem.row.status != SERVICE_ABSENT)
+    if (tracked->is_known || !service_health_is_empty(&problem.row))
         failure_series_apply(&tracked->failures, &problem, (int64_t)api->http.now_ms);
     if (problem.severity > tracked->problem.severity)
         problem.cause = &tracked->failure_cause;
@@ -249,8 +265,9 @@ static void tracked_update(struct api *api, struct tracked_problem *tracked,
     struct problem *problem = &tracked->problem;
     enum severity before = problem->severity;
 
-    problem->row = service_health_row(&api->view, problem->name);
-    problem->expected = known != NULL ? known->expected : 0;
+    problem->row =
+        service_loopback_adjust(&api->view, service_health_row(&api->view, problem->name));
+    problem->expected = service_expected(&api->view, known);
     problem->severity = service_severity(&api->view, &problem->row, problem->expected);
     for (enum severity each = SEVERITY_WARNING; each < SEVERITIES; each++) {
         if (each <= before)
@@ -266,6 +283,7 @@ static void tracked_update(struct api *api, struct tracked_problem *tracked,
         .maintenance = problem->row.counts[PEERS_MAINTENANCE],
         .lost = problem_lost_count(problem),
         .missing = service_rows_missing(&api->view, problem->name, problem->expected),
+        .loopback = service_loopback_uncounted(&api->view, problem->name),
         .declared_wall_ms = known != NULL ? known->stamp_ms : 0,
     };
     if (memcmp(&inputs, &tracked->inputs, sizeof inputs) != 0 ||
@@ -308,7 +326,7 @@ static void tracked_begin(struct api *api, struct service_row row, const struct 
 {
     struct problem_tracker *tracker = api->problem_tracker;
     enum severity severity =
-        service_severity(&api->view, &row, known != NULL ? known->expected : 0);
+        service_severity(&api->view, &row, service_expected(&api->view, known));
 
     if (severity == SEVERITY_NONE || is_unlisted(&row.name, 1) ||
         tracked_find(api, row.name) != NULL)

@@ -42,7 +42,7 @@ async def supervision(record: Recorder, cluster: Cluster) -> None:
     """A supervisor gets the result of its peer's check, which here requests the node itself."""
     node = cluster.nodes[0]
     peer = {"address": "127.0.0.1", "port": int(node.http.rpartition(":")[2]),
-            "ends_with_connection": True, "ends_at_once": True}  # fmt: skip
+            "ends_with_connection": True, "ends_at_once": True, "no_loopback": True}  # fmt: skip
     for health, path in (("healthy", "/health"), ("unhealthy", "/nowhere")):
         supervisor = await record.connect(node)
         # The response is not recorded, because it may or may not have the first result yet.

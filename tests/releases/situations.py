@@ -7,6 +7,7 @@ made in its own network namespace, because its addresses are saved with it.
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import gzip
 import json
@@ -16,6 +17,8 @@ import socket
 import tempfile
 import time
 from typing import Any, Callable, Dict, List, Sequence, Tuple
+
+import websockets
 
 import machine
 import snapshot
@@ -204,8 +207,29 @@ def refused_user(cluster: Cluster) -> Tuple[Node, Said]:
     return node, {"refusal": refusal}
 
 
+async def response_to(node: Node, message: Said) -> Said:
+    """Call this only in a network namespace, where nothing reaches the seed. A seed on another
+    machine makes the node's loopback addresses count as unreachable."""
+    run("ip", "address", "add", HOST, "dev", "lo")
+    node.options += ["--bind", f"{HOST}:0"]
+    node.start([f"{SERVER[0]}:4747"]).wait_converged(TIMEOUT_S)
+    async with websockets.connect(f"ws://{node.http}/v1/connect") as connection:
+        await connection.send(json.dumps(message))
+        return dict(json.loads(await asyncio.wait_for(connection.recv(), TIMEOUT_S)))
+
+
+def refused_loopback(cluster: Cluster) -> Tuple[Node, Said]:
+    """The refusal of a registration with `no_loopback`, which no node on loopback alone gives."""
+    node = unstarted(cluster)
+    request = {"type": "register", "peer_id": "local", "address": "127.0.0.1",
+               "port": LOOPBACK_PORT, "no_loopback": True}  # fmt: skip
+    refusal = asyncio.run(response_to(node, request))
+    assert refusal.get("status") == 400 and node.stop() == 0, refusal
+    return node, {"request": request, "refusal": refusal}
+
+
 ALL: List[Situation] = [deregistered, returned_alone, returned_together, many_losses, containers,
-                        strict_loopback, refused_user]  # fmt: skip
+                        strict_loopback, refused_user, refused_loopback]  # fmt: skip
 
 
 def save(situation: Situation, program: pathlib.Path, out: pathlib.Path) -> None:

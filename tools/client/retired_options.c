@@ -6,7 +6,6 @@
 
 static const struct retired_option table[] = {
     {"invite", "--cluster-network", NULL},
-    {"run", "--no-loopback", NULL},
     {"run", "--port-wait", "remove it, and omit the command if that does not start the server"},
 };
 

@@ -265,6 +265,7 @@ const struct command command_run = {
         "                   report a loss if the check has not passed by then (default: 60s)\n"
         "  --notify         report to systemd (Type=notify) when the peer is registered, and\n"
         "                   the node's --check has passed\n"
+        "  --no-loopback    do not register at a loopback address if there are other machines\n"
         "  --success-status N\n"
         "                   count an exit with this status as a planned stop; may be repeated.\n"
         "                   For a signal, add 128 to its number: 137 is SIGKILL\n"
@@ -284,6 +285,6 @@ const struct command command_run = {
         "example: aurora run --archetype web --port 8080 --check /health -- ./server",
     .options = "id drain-delay stop-signal local-port check-command start-timeout "
                "success-status " CHECK_OPTIONS REGISTRATION_OPTIONS,
-    .flags = "notify permanent " CHECK_FLAGS,
+    .flags = "notify no-loopback permanent " CHECK_FLAGS,
     .run = run_run,
 };

@@ -58,6 +58,8 @@ static void registration_send(struct run_peer *peer)
         return;
     pthread_mutex_lock(&peer->lock);
     json_auto_t *head = json_pack("{s:b}", "uses_ticket", !peer->is_ticket_blocked);
+    if (request_option(&peer->request, "no-loopback") != NULL)
+        json_object_set_new(head, "no_loopback", json_true());
     if (check->command != NULL || !check->is_healthy)
         json_object_set_new(head, "health_report",
                             json_pack("{s:s, s:s*}", "health",

@@ -97,7 +97,8 @@ static long long count_of(const json_t *service, const char *key)
 
 static long long instance_count(const json_t *service)
 {
-    return count_of(service, "healthy") + count_of(service, "unknown");
+    return count_of(service, "healthy") + count_of(service, "unknown") -
+           count_of(service, "loopback");
 }
 
 /* Adds the cells that only people see: "2 of 3", and a failing peer if none was lost. */
@@ -106,13 +107,22 @@ static void service_describe(json_t *service)
     json_t *failure = json_object_get(service, "failure");
     long long expected = count_of(service, "expected");
     long long total = instance_count(service) + count_of(service, "failing") +
-                      count_of(service, "maintenance") + count_of(service, "lost");
+                      count_of(service, "maintenance") + count_of(service, "lost") +
+                      count_of(service, "loopback");
 
     json_object_set_new(
         service, "instances",
         json_sprintf("%lld of %lld", instance_count(service), total > expected ? total : expected));
-    if (failure == NULL || json_object_get(service, "last_loss") != NULL)
+    if (json_object_get(service, "last_loss") != NULL)
         return;
+    if (failure == NULL) {
+        if (count_of(service, "loopback") > 0)
+            json_object_set_new(
+                service, "last_loss",
+                json_pack("{s:o}", "cause",
+                          json_sprintf("%lld only on loopback", count_of(service, "loopback"))));
+        return;
+    }
     json_object_set(service, "last_loss", failure);
     if (strcmp(json_text_in(service, "status"), "down") == 0)
         json_object_set(service, "outage", failure);
@@ -276,6 +286,9 @@ static void service_print(const struct request *request, const json_t *service)
     output_tell("service %s is %s: %lld running, %lld expected, %lld missing", name,
                 json_text_in(service, "status"), instance_count(service),
                 count_of(service, "expected"), count_of(service, "missing"));
+    if (count_of(service, "loopback") > 0)
+        output_tell("Instances that do not count, because they listen only on loopback: %lld.",
+                    count_of(service, "loopback"));
     json_auto_t *details = is_for_person ? details_fetch(request, name) : NULL;
     long long crashes = count_of(details, "losses_total");
     if (crashes > 0)
@@ -301,7 +314,8 @@ static void service_print(const struct request *request, const json_t *service)
                     ? "If the maintenance is over, end it with `aurora maintenance`"
                     : "Start or repair its instances",
                 quoted);
-    if (strcmp(json_text_in(service, "status"), "absent") == 0)
+    if (strcmp(json_text_in(service, "status"), "absent") == 0 &&
+        count_of(service, "loopback") == 0)
         output_tell("If it is no longer needed, run `aurora services --retire %s`.", quoted);
 }
 
@@ -352,7 +366,7 @@ const struct command command_services = {
         "  down          no peer is healthy or unknown, and some are failing or were lost\n"
         "  degraded      some peers are failing or were lost\n"
         "  maintenance   all peers are in maintenance\n"
-        "  absent        the service is known, but has no peers\n"
+        "  absent        the service has no peers, or all are on other machines' loopback\n"
         "  up            none of the above\n"
         "\n"
         "A peer that ends without a planned stop, or fails to start, counts as lost for an hour,\n"
@@ -360,7 +374,8 @@ const struct command command_services = {
         "\n"
         "A service that has run for an hour is expected to have an instance until you retire it.\n"
         "INSTANCES shows how many peers are healthy or unknown, out of all listed and lost\n"
-        "peers, or out of the expected number if that is higher.\n"
+        "peers, or out of the expected number if that is higher. It omits servers on loopback,\n"
+        "unless the service has only those, and one is on the node's machine.\n"
         "\n"
         "  --all            also list absent services in piped output and with --json, and add\n"
         "                   the columns EXPECTED and MISSING\n"

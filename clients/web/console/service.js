@@ -7,7 +7,7 @@ import { make } from '../pages/dom.js';
 import { adviceBox, card, eventList, headline, muted, table } from './parts.js';
 import { addressOf, reasonCell, stateCell } from './peers.js';
 import { nameOf, nodeName, peerName, phrase, plain, shown } from './phrase.js';
-import { activeOf, instancesText, kindOf, lossText, missingText, sizeOf,
+import { activeOf, instancesText, kindOf, loopbackText, lossText, missingText, sizeOf,
          unhealthyText } from './services.js';
 import { count } from '../pages/words.js';
 
@@ -44,7 +44,8 @@ async function askInstances(name) {
 function serviceTitle(service) {
   const { name, status, expected = 0, missing } = service;
   const who = nameOf(name);
-  if (status === 'absent') return phrase`${who} has no instances.`;
+  if (status === 'absent')
+    return phrase`${who} has no instances${service.loopback ? ' for this machine' : ''}.`;
   if (status === 'maintenance') return phrase`${who} is in maintenance.`;
   if (status === 'up' && missing)
     return phrase`${who} has ${activeOf(service)} of ${count(expected, 'expected instance')}.`;
@@ -55,7 +56,7 @@ function serviceTitle(service) {
 function serviceText(service) {
   const active = activeOf(service);
   if (active > 0) return phrase`${count(active, 'instance is', 'instances are')} available.`;
-  if (service.status !== 'absent') return phrase`No instance is available.`;
+  if (service.status !== 'absent' || service.loopback) return phrase`No instance is available.`;
   return service.missing ? phrase`It is expected to run until an operator retires it.`
     : phrase`None is expected, so this raises no alert.`;
 }
@@ -67,6 +68,8 @@ function serviceProblems(service, [first]) {
     : phrase`${count(failing, 'instance has', 'instances have')} a check that no node runs.`;
   const paused = phrase`${count(maintenance, 'instance is', 'instances are')} in maintenance.`;
   return [...(missing ? [{ kind: kindOf(service), text: missingText(service) }] : []),
+          ...(service.loopback ? [{ kind: missing ? 'warn' : 'gone', text: loopbackText(service) }]
+            : []),
           ...(failing ? [{ kind: 'bad', text: failure }] : []),
           ...(loss ? [{ kind: 'bad', text: lossText(loss) }] : []),
           ...(maintenance ? [{ kind: 'warn', text: paused }] : [])];

@@ -9,20 +9,20 @@ import { count, moment, timeOf } from '../pages/words.js';
 /** @typedef {{name: string, status: string, healthy: number, unknown: number, failing: number,
  *   maintenance: number, lost?: number, last_loss?: Loss, outage?: Loss, losses?: Loss[],
  *   expected?: number, missing?: number, failure?: Loss, departures?: Loss[],
- *   losses_total?: number,
+ *   losses_total?: number, loopback?: number,
  *   machines?: {peer_id: string, machine: string}[]}} Service */
 
 const SEVERITIES = ['down', 'absent', 'degraded', 'maintenance', 'up'];
 
 /** Returns the number of peers that count towards the expected number.
  * @param {Service} service @returns {number} */
-export function activeOf({ healthy, unknown }) {
-  return healthy + unknown;
+export function activeOf({ healthy, unknown, loopback = 0 }) {
+  return healthy + unknown - loopback;
 }
 
 /** @param {Service} service @returns {number} */
 export function sizeOf(service) {
-  return activeOf(service) + service.failing + service.maintenance;
+  return service.healthy + service.unknown + service.failing + service.maintenance;
 }
 
 /** Returns "2 of 3": the available instances, out of all listed and lost ones, or out of the
@@ -34,8 +34,8 @@ export function instancesText(service) {
 
 /** Returns the colour in which to show a service's status.
  * @param {Service} service @returns {'bad'|'warn'|'good'|'gone'} */
-export function kindOf({ status, missing }) {
-  if (status === 'absent') return missing ? 'bad' : 'gone';
+export function kindOf({ status, missing, loopback }) {
+  if (status === 'absent') return !missing ? 'gone' : loopback ? 'warn' : 'bad';
   if (status === 'up') return missing ? 'warn' : 'good';
   return status === 'down' ? 'bad' : 'warn';
 }
@@ -51,6 +51,11 @@ export function severityOf(service) {
 export function missingText({ missing = 0, expected = 0 }) {
   return phrase`${missing} of ${count(expected, 'expected instance')} ${
     missing === 1 ? 'is' : 'are'} missing.`;
+}
+
+/** @param {Service} service @returns {Phrase} */
+export function loopbackText({ loopback = 0 }) {
+  return phrase`${count(loopback, 'instance listens', 'instances listen')} only on loopback.`;
 }
 
 /** @param {Loss} loss @returns {Phrase} */

@@ -6,7 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json_scan.h"
 #include "base/mem.h"
+#include "node/cluster/view/loopback_address.h"
 #include "node/cluster/view/view.h"
 #include "node/system/unlisted.h"
 
@@ -163,17 +165,28 @@ struct peer_classes service_health_classes_of(const struct record *record)
     struct health health;
 
     if (!health_read(record, &health))
-        return (struct peer_classes){{PEERS_UNKNOWN, PEERS_UNKNOWN, PEERS_UNKNOWN}};
+        return (struct peer_classes){.of = {PEERS_UNKNOWN, PEERS_UNKNOWN, PEERS_UNKNOWN}};
     if (health.report.is_in_maintenance)
-        return (struct peer_classes){{PEERS_MAINTENANCE, PEERS_MAINTENANCE, PEERS_MAINTENANCE}};
+        return (struct peer_classes){
+            .of = {PEERS_MAINTENANCE, PEERS_MAINTENANCE, PEERS_MAINTENANCE}};
     uint8_t attended = (uint8_t)classes[health_overall(&health)];
     uint8_t unattended = attended == PEERS_HEALTHY ? PEERS_UNKNOWN : attended;
     uint8_t abandoned = health.at.family != ADDR_NONE ? PEERS_FAILING : unattended;
     /* A node that only stores the record knows nothing about the peer. */
     if (health.check == CHECK_PAUSED)
-        return (struct peer_classes){{abandoned, abandoned, abandoned}};
+        return (struct peer_classes){.of = {abandoned, abandoned, abandoned}};
     return (struct peer_classes){
-        {[PEERS_HEALTHY] = attended, [PEERS_UNKNOWN] = unattended, [PEERS_FAILING] = abandoned}};
+        .of = {
+            [PEERS_HEALTHY] = attended, [PEERS_UNKNOWN] = unattended, [PEERS_FAILING] = abandoned}};
+}
+
+/* Clients reach a worker, and a peer without a port, through its node. */
+bool service_health_is_loopback_server(const struct record *record)
+{
+    const struct peer_description *peer = &record->peer;
+
+    return peer->port != 0 && loopback_address_matches(peer->address) &&
+           (peer->metadata.len == 0 || json_scan_member(peer->metadata, "jobs").len == 0);
 }
 
 /* Neither a node's orderly stop nor our own isolation says anything about its services. */
@@ -202,13 +215,16 @@ static enum service_status archetype_status(const struct view_archetype *archety
     return counts[PEERS_MAINTENANCE] > 0 && !has_good_peer ? SERVICE_MAINTENANCE : SERVICE_UP;
 }
 
-static void class_count(struct view *view, struct view_archetype *archetype, enum peer_class class,
-                        int change)
+static void class_count(struct view *view, struct view_archetype *archetype,
+                        struct peer_classes classes, enum peer_class orphan_class, int change)
 {
     struct service_health *services = &view->services;
+    enum peer_class class = classes.of[orphan_class];
 
     enum service_status before = archetype_status(archetype);
     archetype->counts[class] += (uint32_t)change;
+    if (classes.is_loopback && (class == PEERS_HEALTHY || class == PEERS_UNKNOWN))
+        archetype->loopback_count += (uint32_t)change;
     /* An update subtracts a peer and then adds it, so only the second step shows a recovery. */
     if (change > 0 && archetype->spares > archetype->counts[PEERS_FAILING])
         archetype->spares = archetype->counts[PEERS_FAILING];
@@ -230,7 +246,7 @@ void service_health_count(struct view *view, struct view_archetype *archetype,
 
     if (is_unlisted(&archetype->name, 1))
         return;
-    class_count(view, archetype, classes.of[home->orphan_class], change);
+    class_count(view, archetype, classes, home->orphan_class, change);
     if (classes.of[PEERS_HEALTHY] == classes.of[PEERS_FAILING])
         return;
     TABLE_FOREACH(share, &home->shares, archetype->hash)
@@ -258,8 +274,8 @@ void service_health_on_home(struct view *view, struct view_home *home, int64_t n
 
         if (share == NULL)
             continue;
-        class_count(view, share->archetype, share->classes.of[before], -share->count);
-        class_count(view, share->archetype, share->classes.of[home->orphan_class], share->count);
+        class_count(view, share->archetype, share->classes, before, -share->count);
+        class_count(view, share->archetype, share->classes, home->orphan_class, share->count);
     }
 }
 
@@ -288,6 +304,11 @@ struct service_row service_health_row(const struct view *view, struct span name)
     return service != NULL
                ? (struct service_row){name, archetype_status(service), service->counts, NULL}
                : (struct service_row){name, SERVICE_ABSENT, no_peers, NULL};
+}
+
+bool service_health_is_empty(const struct service_row *row)
+{
+    return row->counts == no_peers && row->losses == NULL;
 }
 
 size_t service_health_total(const struct view *view)

@@ -30,7 +30,7 @@ enum service_status {
     SERVICE_DEGRADED,    /* good peers, and failing or lost ones */
     SERVICE_MAINTENANCE, /* all peers are in maintenance */
     SERVICE_UP,
-    SERVICE_ABSENT, /* neither peers nor losses; only service_health_row returns this */
+    SERVICE_ABSENT, /* neither peers nor losses, or see service_loopback_adjust */
 };
 
 struct lost_peer {
@@ -69,9 +69,12 @@ void service_health_free(struct view *);
  * `orphan_class` if it has a check, and otherwise as unknown. PEERS_HEALTHY means no orphan. */
 struct peer_classes {
     uint8_t of[PEERS_FAILING + 1];
+    bool is_loopback; /* see service_health_is_loopback_server; only the view sets this */
 };
 
 struct peer_classes service_health_classes_of(const struct record *);
+/* Returns true if clients connect to the peer, and its address is a loopback address. */
+bool service_health_is_loopback_server(const struct record *);
 /* Counts a peer that joins (`change` is 1) or leaves (-1) the archetype. */
 void service_health_count(struct view *, struct view_archetype *, struct view_home *,
                           struct peer_classes, int change);
@@ -95,6 +98,8 @@ bool service_health_take_spare(struct view *, const struct record *);
 size_t service_health_total(const struct view *);
 size_t service_health_down_count(const struct view *);
 struct service_row service_health_row(const struct view *, struct span name);
+/* Returns true if the service has neither listed nor lost peers, on any machine. */
+bool service_health_is_empty(const struct service_row *);
 /* Writes up to `max` services to `out`, sorted by status and name, and returns their number. If
  * there are more, omits those with the best status, and among those that are up the smallest. */
 size_t service_health_list(const struct view *, struct service_row *out, size_t max);

@@ -211,6 +211,7 @@ static void archetypes_change(struct view *view, const struct record *record, ui
                             .category = view->category_of != NULL ? view->category_of(record) : 0};
     size_t own_count = own_archetypes_count(record);
 
+    as.classes.is_loopback = as.is_irregular && service_health_is_loopback_server(record);
     for (size_t i = 0; i < peer->archetype_count; i++) {
         as.is_derived = i >= own_count;
         as.is_tag = i > 0;

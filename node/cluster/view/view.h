@@ -65,6 +65,7 @@ struct view_archetype {
     uint32_t service_count;        /* number of peers that are instances of a service */
     struct public_share shown;     /* the peers that visitors see */
     uint32_t counts[PEER_CLASSES]; /* number of peers by health */
+    uint32_t loopback_count;       /* healthy and unknown servers at a loopback address */
     uint32_t spares;               /* number of failing peers whose replacement has arrived */
     /* Number of peers by view.category_of. The first index is true for those that have this
      * archetype only as a derived one (own_archetypes.h). */

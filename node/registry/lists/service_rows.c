@@ -8,6 +8,7 @@
 #include "node/cluster/known_services.h"
 #include "node/cluster/view/health.h"
 #include "node/cluster/view/peer_machine.h"
+#include "node/cluster/view/service_loopback.h"
 #include "node/registry/api/api_answer.h"
 #include "node/registry/api/losses.h"
 #include "node/registry/lists/routes.h"
@@ -28,9 +29,7 @@ struct row {
 
 uint32_t service_rows_missing(const struct view *view, struct span name, uint32_t expected)
 {
-    const struct view_archetype *service = view_archetype_find(view, name);
-    uint32_t good =
-        service != NULL ? service->counts[PEERS_HEALTHY] + service->counts[PEERS_UNKNOWN] : 0;
+    uint32_t good = expected > 0 ? service_loopback_counted(view, name) : 0;
 
     return expected > good ? expected - good : 0;
 }
@@ -48,7 +47,7 @@ size_t service_rows_missing_count(const struct api *api)
 
 static struct row row_of(const struct api *api, struct service_row health)
 {
-    struct row row = {.health = health};
+    struct row row = {.health = service_loopback_adjust(&api->view, health)};
 
     row.is_known = known_services_find(api->options.services, health.name, &row.expected);
     row.missing = service_rows_missing(&api->view, health.name, row.expected);
@@ -114,6 +113,7 @@ static void row_put(const struct view *view, const struct row *row, size_t *budg
 {
     const struct service_row *health = &row->health;
     const struct service_losses *losses = health->losses;
+    uint32_t loopback_count = service_loopback_uncounted(view, health->name);
 
     writer_put_text(json, "name", health->name);
     writer_put_string(json, "status", service_health_status_name(health->status));
@@ -126,6 +126,8 @@ static void row_put(const struct view *view, const struct row *row, size_t *budg
         loss_put(json, "outage", &losses->peers[losses->count - 1]);
     if (health->counts[PEERS_FAILING] > 0)
         failure_put(view, health->name, budget, json);
+    if (loopback_count > 0)
+        writer_put_number(json, "loopback", loopback_count);
     if (row->is_known) {
         writer_put_number(json, "expected", row->expected);
         writer_put_number(json, "missing", row->missing);
@@ -210,7 +212,7 @@ static void rows_respond(struct api *api, struct http_exchange *exchange,
         struct span name = span_of_text(known->entries[i].name);
 
         rows[count] = row_of(api, service_health_row(&api->view, name));
-        total += rows[count++].health.status == SERVICE_ABSENT;
+        total += service_health_is_empty(&rows[count++].health);
     }
     if (known->count > 0)
         qsort(rows, count, sizeof *rows, listed_row_compare);
@@ -255,7 +257,7 @@ void api_v1_service(struct api *api, const struct api_call *call)
     if (!api_can_list(api, call->exchange))
         return;
     struct row row = row_of(api, service_health_row(&api->view, call->id));
-    if ((row.health.status == SERVICE_ABSENT && !row.is_known) || is_unlisted(&call->id, 1)) {
+    if ((service_health_is_empty(&row.health) && !row.is_known) || is_unlisted(&call->id, 1)) {
         if (api_can_answer(api, call->exchange, CLAIM_ABSENT))
             api_error(api, call->exchange, 404, "no such service; see GET /v1/services?known=true");
         return;

@@ -64,6 +64,11 @@ static bool has_other_machine(const struct api *api)
            (api->view.member_count <= 1 && api->options.has_remote_seed);
 }
 
+bool default_address_is_unreachable(const struct api *api, const struct peer_description *peer)
+{
+    return loopback_address_matches(peer->address) && has_other_machine(api);
+}
+
 static bool address_parse(const struct peer_description *peer, struct addr *out)
 {
     char text[NET_TEXT_BYTES];

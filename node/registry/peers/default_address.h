@@ -12,6 +12,8 @@
 void default_address_choose(const struct api *, struct registration_body *);
 /* Returns true, and writes a sentence, if default_address_choose has found such a doubt. */
 bool default_address_warning(const struct registration_body *, char out[BODY_WARNING_MAX_BYTES]);
+/* Returns true if the peer has a loopback address, although the cluster has other machines. */
+bool default_address_is_unreachable(const struct api *, const struct peer_description *);
 /* If other machines cannot reach a new instance of this machine, returns an instance of its service
  * here that they can reach, and that a deployment would stop next. Otherwise, returns NULL. */
 const struct view_peer *default_address_find_better(const struct api *,

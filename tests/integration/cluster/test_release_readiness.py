@@ -87,6 +87,16 @@ def test_loopback_is_refused_until_the_server_is_reachable(nodes, is_ready):  # 
                 assert is_ready()
 
 
+def test_no_loopback_refuses_a_first_start(nodes, is_ready):  # noqa: F811
+    here, _ = nodes
+    with service("127.0.0.1") as port, \
+            release(here, port, "--check=tcp", "--no-loopback") as running:  # fmt: skip
+        running.wait_line("did not register", "loopback", of="err")
+        assert not is_ready(0) and not here.peers()
+        with service(HERE, port=port):
+            assert is_ready()
+
+
 def test_local_service_starts_and_stays(nodes, is_ready):  # noqa: F811
     here, _ = nodes
     predecessor(here, 80, "local", address="127.0.0.1")
@@ -107,7 +117,8 @@ def test_local_service_starts_and_stays(nodes, is_ready):  # noqa: F811
                            "the recovery")  # fmt: skip
 
 
-def test_loopback_is_allowed_on_a_single_machine(alone, is_ready):
+@pytest.mark.parametrize("option", ["--archetype=web", "--no-loopback"])
+def test_loopback_is_allowed_on_a_single_machine(alone, is_ready, option):
     predecessor(alone, 80)
-    with service("127.0.0.1") as port, release(alone, port, "--check=tcp", "--archetype=web"):
+    with service("127.0.0.1") as port, release(alone, port, "--check=tcp", option):
         assert is_ready()

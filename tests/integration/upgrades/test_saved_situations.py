@@ -143,6 +143,14 @@ def test_refused_user_still_gets_the_ports(load: Load) -> None:
     assert re.fullmatch(r"sha256//[\w+/]{43}=", refusal["ports"]["pin"])
 
 
+@pytest.mark.usefixtures("own_network")
+def test_no_loopback_is_still_refused(load: Load) -> None:
+    node, said = load("refused_loopback")
+    response = asyncio.run(situations.response_to(node, said["request"]))
+    del said["refusal"]["error"]
+    assert contains(response, said["refusal"]) and response["error"].startswith("address:")
+
+
 # --- What 1.9.0 added ---
 
 since_1_9 = pytest.mark.parametrize(

@@ -24,6 +24,7 @@ test('instances_are_counted_out_of_all_that_should_run', () => {
     { healthy: 1, unknown: 0, failing: 0, maintenance: 0, expected: 1, ...more }));
   assert.deepEqual([{ healthy: 3 }, { lost: 1 }, { failing: 1 }, { expected: 3 }].map(counted),
                    ['3 of 3', '1 of 2', '1 of 2', '1 of 3']);
+  assert.equal(counted({ healthy: 3, loopback: 1 }), '2 of 3');
 });
 
 test('maintenance_of_a_machine_is_described_and_is_no_state_of_its_node', () => {
