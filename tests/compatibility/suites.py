@@ -103,6 +103,11 @@ ADAPTATIONS = [
 EXAMPLE_ADAPTATIONS = [
     (name, "from aurora_p2p.identity ", "from aurora_p2p.registry.identity ")
     for name in ("support/clients.py", "registry/lease_kinds.py")
+] + [  # The directory of Python may have an older Node.js than the one that the tests were given.
+    ("docs/test_documented_examples.py", "os.path.dirname(sys.executable),",
+     'os.path.dirname(shutil.which("node")), os.path.dirname(sys.executable),'),
+    ("public/test_worker_guide.py", "PATH={Path(sys.executable).parent}:",
+     "PATH={Path(npm.shutil.which('node')).parent}:{Path(sys.executable).parent}:"),
 ]
 
 # The old tests have no network, so `run` first installs what they would download. A key is the

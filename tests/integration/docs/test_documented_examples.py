@@ -77,8 +77,7 @@ class Programs:
         self.all: List[Program] = []
 
     def start(self, *command: Any, cwd: Any = None, **variables: str) -> Program:
-        path = os.pathsep.join([str(harness.BUILD), os.path.dirname(sys.executable), "/usr/bin"])
-        path += os.pathsep + os.environ["PATH"]
+        path = f"{harness.BUILD}:{npm.search_path(self.folder)}"
         environment = {**os.environ, "PATH": path, "HOME": str(self.folder), **variables}
         environment["PYTHONUNBUFFERED"] = "1"
         self.all.append(Program(*command, cwd=cwd or self.folder, env=environment))

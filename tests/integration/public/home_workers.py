@@ -5,8 +5,6 @@ from __future__ import annotations
 
 import contextlib
 import json
-import os
-import sys
 from typing import Any, Collection, Iterator
 
 import manual
@@ -50,7 +48,7 @@ class Home:
         """Runs a guide's command, which replaces the shell to receive its signals."""
         script = command.replace("AURORA_API_KEY=TOKEN", f"AURORA_API_KEY={self.token} exec")
         trust = ("SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "NODE_EXTRA_CA_CERTS")
-        variables = [f"PATH={os.path.dirname(sys.executable)}:{os.environ['PATH']}",
+        variables = [f"PATH={npm.search_path(self.folder)}",
                      f"HOME={self.folder}", f"PYTHONPATH={self.folder}:{ROOT}/clients/python",
                      "PYTHONDONTWRITEBYTECODE=1", *(f"{one}={self.lab.roots}" for one in trust)]
         with self.device.entered():

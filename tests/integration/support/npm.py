@@ -7,6 +7,7 @@ import os
 import pathlib
 import shutil
 import subprocess
+import sys
 
 import dialogue
 import harness
@@ -18,6 +19,16 @@ INSTALL_TIMEOUT_S = 600
 
 def folder_of(sources):
     return PACKAGES.parent / sources.name
+
+
+def search_path(folder):
+    """Returns a PATH with the tests' own Python and Node.js. The directory of that Python may have
+    an older Node.js, so a link in `folder` comes first."""
+    link = folder / ".node" / "node"
+    if not link.parent.exists():
+        link.parent.mkdir()
+        link.symlink_to(shutil.which("node"))
+    return os.pathsep.join([str(link.parent), os.path.dirname(sys.executable), os.environ["PATH"]])
 
 
 def installed(sources):
