@@ -158,6 +158,22 @@ def test_message_wakes_the_conversation_on_screen(world, agent):
     terminal.wait(lambda: REPLY in terminal.screen(), "the reply on screen")
 
 
+@pytest.mark.parametrize("command", ["codex", "codex --add-dir ~/tmp"])
+def test_message_wakes_resumed_codex_conversation(world, command):
+    terminal = start_waking(world, *command.split())
+    terminal.type("/clear")
+    terminal.submit(lambda: REPLY not in terminal.screen())
+    take_turn(world, terminal, "good evening")
+    first = min(world.laptop.home.glob(".codex/sessions/*/*/*/*.jsonl"))
+    terminal.type(f"/resume {first.stem[-36:]}")
+    terminal.submit(lambda: "› good morning" in terminal.screen())
+    plan = world.model.plan(WAKE_PROMPT, ("read_messages", {}))
+    world.server.run(f"{AURORA} send mia --from kai NEW-TEXT")
+    terminal.wait(lambda: plan.is_done, "the agent to read its messages")
+    seen = [str(turns) for turns in world.model.conversations if "NEW-TEXT" in str(turns)]
+    assert seen and not any("good evening" in turns for turns in seen)
+
+
 @pytest.mark.parametrize("agent", ["claude", "codex", "opencode"])
 @pytest.mark.parametrize("fault", ["error", "escape"])
 def test_message_wakes_agent_after_a_failed_turn(world, agent, fault):
@@ -180,6 +196,13 @@ def test_message_wakes_agent_after_a_failed_turn(world, agent, fault):
     assert "> SECOND-TEXT" in "".join(plan.results)
 
 
+@pytest.mark.parametrize("version, status", [("0.99.0", 1), ("0.181.2", 1), ("1.0.0", 0)])
+def test_old_codex_is_rejected(world, version, status):
+    world.laptop.run(f"echo 'echo codex-cli {version}' >codex && chmod +x codex")
+    wake = line("aurora-wake", "mia codex")
+    assert world.laptop.start(f"PATH=$PWD:$PATH {wake} --search").wait(TIMEOUT_S) == status
+
+
 def test_codex_asks_for_trust_and_its_server_ends_with_it(world):
     def has_server():
         pattern = f"app-server --listen unix://{world.laptop.home}/"
@@ -193,10 +216,11 @@ def test_codex_asks_for_trust_and_its_server_ends_with_it(world):
     terminal.wait(lambda: not has_server(), "the end of the server")
 
 
-def test_message_wakes_claude_before_its_first_prompt(world):
-    world.laptop.run(line("claude mcp add"))
+@pytest.mark.parametrize("agent", ["claude", "codex"])
+def test_message_wakes_agent_before_its_first_prompt(world, agent):
+    world.laptop.run(line(f"{agent} mcp add"))
     plan = world.model.plan(WAKE_PROMPT, ("read_messages", {}))
-    terminal = Terminal(world.laptop, line("aurora-wake", "mia claude"))
+    terminal = Terminal(world.laptop, line("aurora-wake", f"mia {agent}"))
     terminal.type("unfinished draft")
     world.server.run(f"{AURORA} send mia --from kai hello")
     terminal.wait(lambda: plan.is_done, "the agent to read its messages")
