@@ -65,7 +65,8 @@ static-arm64: $(SYSROOT)/usr static
 	    CC="$(CLANG) --target=aarch64-linux-gnu --sysroot=$(SYSROOT)" \
 	    LIBRARY_CFLAGS="$(filter -D%,$(LIBRARY_CFLAGS))"
 	$(Q)cp $(ARM)/static/aurora-node $(STATIC)/aurora-node-aarch64
+# Clang's configuration may name a GCC that is not Debian's, whose libgcc has no package.
 $(SYSROOT)/usr: packaging/sysroot | packages
 	$(call say,DEBS)
 	$(Q)packaging/sysroot arm64 $(@D) \
-	    $$(packaging/linked $(CLANG) -lgcc $(STATIC_LIBRARIES)) && touch $@
+	    $$(packaging/linked '$(CLANG) --no-default-config' -lgcc $(STATIC_LIBRARIES)) && touch $@
