@@ -34,12 +34,16 @@ Test(command_tokens, a_token_is_reused_only_while_it_fits)
     keys = access_new("test", ACCESS_ALL);
     access_set_keys(keys, &(struct seal_keyring){.count = 1}, START_S);
     struct claims first = token_of("ann", "send", 0);
-    cr_assert_str_neq(token_of("bob", "send", 0).id, first.id, "each user has their own");
-    cr_assert_str_eq(token_of("ann", "send", FOR_S / 2).id, first.id);
+    struct claims got = token_of("bob", "send", 0);
+    cr_assert_str_neq(got.id, first.id, "each user has their own");
+    got = token_of("ann", "send", FOR_S / 2);
+    cr_assert_str_eq(got.id, first.id);
     struct claims second = token_of("ann", "send", FOR_S / 2 + 1);
     cr_assert_str_neq(second.id, first.id, "less than half of its lifetime is left");
     cr_assert(access_revoke(keys, second.id, START_S));
-    cr_assert_str_neq(token_of("ann", "send", FOR_S / 2 + 1).id, second.id);
-    cr_assert_str_eq(token_of("ann", "read", FOR_S / 2 + 1).scope, "read");
+    got = token_of("ann", "send", FOR_S / 2 + 1);
+    cr_assert_str_neq(got.id, second.id);
+    got = token_of("ann", "read", FOR_S / 2 + 1);
+    cr_assert_str_eq(got.scope, "read");
     access_free(keys);
 }

@@ -236,5 +236,5 @@ Test(storm, single_schedule_keeps_faults_apart)
     live(&lived, 1);
     cr_assert_eq(times(&lived, SET_STALL), 3);
     for (size_t i = 0; i < fault_kind_count; i++)
-        cr_assert_leq(fault_kinds[i].most_s, FAULT_MAX_S);
+        cr_assert_leq(fault_kinds[i].most_s, (double)FAULT_MAX_S);
 }
