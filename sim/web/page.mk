@@ -18,7 +18,8 @@ PAGE_C    := $(patsubst %,crypto/%.c,hash hex key seal sign sign_frame) \
     $(wildcard $(patsubst %,sim/%/*.c,checks cluster host later web world)) \
     $(filter-out $(patsubst %,sim/base/%.c,output pool progress),$(wildcard sim/base/*.c))
 PAGE_O    := $(PAGE_C:%.c=$(PAGE)/%.obj)
-PAGE_CC   := $(CLANG) --target=wasm32-wasi -std=c23 -Oz -MMD -MP
+# Debian 12 has its C library under the target's old name.
+PAGE_CC   := $(CLANG) --target=wasm32-wasi -Wno-deprecated -std=c23 -Oz -MMD -MP
 # The core includes sys/queue.h, which WASI lacks. It contains only macros, so the system's copy
 # works.
 QUEUE_H   := $(wildcard /usr/include/sys/queue.h /usr/include/*/sys/queue.h)
