@@ -93,7 +93,7 @@ class GuideSite:
                       f"-out $R/tls.pem; echo '{TRAEFIK_FILE}' >$R/file.yaml",
                       'ENTRYPOINT ["/traefik"]')  # fmt: skip
 
-    def start(self, host: Host, program: str) -> None:
+    def spawn(self, host: Host, program: str) -> None:
         """Starts `node` or `containers`, as its systemd unit would."""
         host.write("/run/node.conf", example("containers-node").replace("10.0.0.1", host.address))
         command = {
@@ -102,6 +102,9 @@ class GuideSite:
             "containers": f"aurora containers --socket {SOCKET}",
         }[program]  # fmt: skip
         self.processes[host, program] = host.spawn(f"{command} --data /var/lib/aurora", program)
+
+    def start(self, host: Host, program: str) -> None:
+        self.spawn(host, program)
         self.wait_ready(host)
 
     def restart(self, host: Host, program: str) -> None:

@@ -34,11 +34,15 @@ def test_a_service_returns_after_a_boot_with_a_late_address(site: GuideSite) -> 
     host.do(f"ip address del {host.address}/24 dev eth0\n"
             "ip link add wan type veth peer name modem; ip link set modem up; ip link set wan up\n"
             "ip address add 192.0.2.2/24 dev wan; ip route replace default via 192.0.2.1")
-    site.start_aurora(host)
+    site.spawn(host, "node")
+    # The node remembers h1 and cannot send to it. It is not ready, but must still accept writes.
+    expect(lambda: '"cut-off"' in host.get("http://127.0.0.1:4780/ready")[1], True)
+    site.spawn(host, "containers")
     host.start_engine()
     expect(lambda: "warning: container shop-web-1" in host.log("containers"), True)
     expect(lambda: site.request("shop"), "404")
     host.do(f"ip address add {host.address}/24 dev eth0")
+    site.wait_ready(host)
     expect(lambda: host.log("containers").count("is registered"), 3)
     expect(lambda: site.request("shop"), "shop@h2:80")
 
