@@ -76,7 +76,8 @@ def test_a_folder_of_another_user_is_refused_with_the_nodes_user(lab: Lab) -> No
     for options, arguments in [("-v /var/data:/var/lib/aurora", ""),
                                ("-v /var/data:/var/lib/aurora", "--check"),
                                ("-v /var/key:/key", "--key-file /key")]:
-        status, output = host.run(f"docker run --rm {options} localhost/aurora {arguments}")
+        status, output = host.run(f"docker run --rm -e AURORA_ACCESS=open {options} "
+                                  f"localhost/aurora {arguments}")
         assert status != 0 and "Permission denied for user 997" in output
 
 
@@ -226,11 +227,14 @@ def test_services_stay_listed_while_their_hosts_node_is_down(lab: Lab,
     deadline = time.monotonic() + 2 * TTL_S
 
     def has_outlasted_its_ttl() -> bool:
-        peers = fetch(last, f"{NODE}/discover")["peers"]
+        # The instances move to another node one by one, and /discover omits the last orphan.
+        assert fetch(last, f"{NODE}/discover")["peers"]
+        peers = fetch(last, f"{NODE}/discover?health=any")["peers"]
         assert {peer["peer_id"] for peer in peers} == instances, first.do("docker logs web-18080")
         return time.monotonic() > deadline
 
     wait_until(has_outlasted_its_ttl, 4 * TTL_S, "the time is over")
+    assert {peer["peer_id"] for peer in fetch(last, f"{NODE}/discover")["peers"]} == instances
     assert await_healthy(last, NODE, 2) == instances
     assert "warning" not in log if is_in_host_network else "needs the host's network" in log
 
