@@ -174,7 +174,7 @@ def test_check_fails_if_the_record_is_corrected_while_it_runs(lab: Lab) -> None:
 def test_repeated_checks_do_not_repeat_certificate_requests(lab: Lab) -> None:
     host = lab.installed_host()
     host.public(UP)
-    certificate, _ = lab.authority.sign("old", f"DNS:{NAME}", ends=20)
+    certificate, _ = lab.authority.sign("old", f"DNS:{NAME}", begins=-70, ends=20)
     host.sh(f"cd {STATE} && cp {certificate} acme-*/certs/site/cert.pem && "
             "touch -d '1 hour ago' acme.log && systemctl stop aurora-turn")  # fmt: skip
 
