@@ -206,3 +206,21 @@ async def test_cancelled_call_releases_a_late_allocation(
             await asyncio.wait({creating})
             may_reply.set()
             await asyncio.wait_for(until(lambda: relay["methods"][-1] == 0x0004), 20)  # Refresh
+
+
+async def test_host_that_grants_no_allocation_is_tried_again_last(monkeypatch: Any) -> None:
+    tried = []
+
+    async def responds(_: Any) -> bool:
+        return True
+
+    async def gather(_: Any, relay: Any) -> None:
+        if relay is not None:
+            tried.append(relay.url)
+            raise asyncio.TimeoutError
+
+    monkeypatch.setattr(ice_servers, "_responds", responds)
+    monkeypatch.setattr(peer_connection, "_gather", gather)
+    urls = [f"{scheme}:127.0.1.{number}" for number in (1, 2, 3) for scheme in ("turn", "turns")]
+    await peer_connection.create(None, list(ice_servers._parse([{"urls": urls}])))
+    assert tried == urls[::2] + urls[1::2]

@@ -41,6 +41,10 @@ async def create(stun: Server | None, relays: list[Server]) -> tuple[Any, Server
             return await _gather(stun, relay), relay
         except Exception as error:  # aiortc raises many types of errors
             log.info("%s: %r", relay.url, error)
+            # The host's other URLs go last. They probably lead to the same server, and waiting for
+            # each of them would use up the time that an incoming call has.
+            failed_host = relay.host
+            relays.sort(key=lambda one: one.host == failed_host)
     return await _gather(stun, None), None
 
 
