@@ -22,7 +22,8 @@ const decoder = new TextDecoder();
  *   limit: number, size: number | null, seq: number | null, window: number | null,
  *   bytes: number | null, load?: import('./load.js').Load}} Header of a message, a request or a
  *   response. `streams` has no `id`.
- * @typedef {{header: Header, data: ArrayBuffer, describe: () => unknown}} Frame
+ * @typedef {{header: Header, data: Uint8Array, describe: () => unknown}} Frame `data` is a view of
+ *   the received message, because Firefox is late to free a copy of each frame of a stream
  * @typedef {{type: string, id: number, size: number | null, limit: number, reason: string | null,
  *   header: Header | null, describe: () => unknown}} Control a text of the transfer protocol
  */
@@ -80,8 +81,7 @@ export function parseFrame(frame) {
   const bytes = new Uint8Array(/** @type {ArrayBuffer} */ (frame)), end = bytes.indexOf(LINE_FEED);
   const text = decoder.decode(bytes.subarray(0, Math.max(end, 0)));
   const fields = parseJson(text), header = parseHeader(fields);
-  return header
-    && { header, data: bytes.slice(end + 1).buffer, describe: describerOf(text, fields) };
+  return header && { header, data: bytes.subarray(end + 1), describe: describerOf(text, fields) };
 }
 
 /** @param {unknown} text a message of a transfer channel @returns {Control | null} */

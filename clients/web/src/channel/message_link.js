@@ -175,7 +175,7 @@ export class MessageLink {
     this.isUsed = true;
     this.#isPeerUnloading ||= header.type === 'goodbye' && header.id === 0;
     this.#pass({ header, size: data.byteLength, frameBytes: bytes.byteLength, isLarge: false,
-                 frame, isFile, read: async () => decoderOf(frame, data) });
+                 frame, isFile, read: async () => decoderOf(frame, data.slice().buffer) });
   }
 
   /** @param {import('./transfer_receiver.js').Offer} offer */

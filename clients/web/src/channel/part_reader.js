@@ -110,13 +110,13 @@ export class PartReader {
     const malformed = () => errorOf('failed', 'a part of the reply is malformed');
     if (size > limit) throw tooLargeError(this.#link.peerId, size, limit, json);
     /** @type {Uint8Array | null} */
-    let bytes = new Uint8Array(first.data), offset = bytes.length;
+    let bytes = first.data.slice(), offset = bytes.length;
     while (offset < size) {
       const frame = await this.#nextFrame(), end = offset + (frame?.data.byteLength ?? 0);
       if (!frame || end === offset || end > size) throw malformed();
       if (end > bytes.length) bytes = grow(bytes, end, size);
       if (!bytes) throw tooLargeError(this.#link.peerId, size, size);
-      bytes.set(new Uint8Array(frame.data), offset);
+      bytes.set(frame.data, offset);
       offset = end;
     }
     if (offset > size) throw malformed();
