@@ -74,7 +74,7 @@ export class IncomingMessages {
       if (size > limit) this.#refuse(link, input, id, size, limit);
       else if (id <= input.sender.lastIds[lane]) link.respond({ type: 'done', id });
       else if (size === data.byteLength)
-        this.#deliver(link, input, lane, { id, json, describe }, data);
+        this.#deliver(link, input, lane, { id, json, describe }, data.slice().buffer);
       else input.lanes[lane] = { id, json, describe, size, bytes: 0, buffer: new Uint8Array() };
     }
     const message = input.lanes[lane];
@@ -88,7 +88,7 @@ export class IncomingMessages {
       this.#refuse(link, input, id, size, size);
       return;
     }
-    buffer.set(new Uint8Array(data), message.bytes);
+    buffer.set(data, message.bytes);
     if (bytes === size)
       this.#deliver(link, input, lane, message, /** @type {ArrayBuffer} */ (buffer.buffer));
     else {
