@@ -3,6 +3,7 @@
 
 import asyncio
 import contextlib
+import functools
 import json
 import pathlib
 
@@ -198,6 +199,23 @@ async def test_unverified_sessions_leave_verified_ones_alone(node):
             signal = signatures.sign(key, two.peer_id, offer(session, round=1)["rtc"])
             two._calls.receive(one.peer_id, signal)
         assert [call.session for call in two._calls._incoming] == ["a", "d"]
+
+
+async def test_one_id_keeps_at_most_one_verified_call_and_one_unverified_call(node):
+    async with peer(node, SMALL) as one, peer(node, LARGE) as two:
+        callers, counts = [], []
+        for signs in (False, False, True, True, False, False, True):
+            # Each set of calls has the same ID, and none of them hangs up.
+            callers.append(calls.Calls(one._transport(), one._calls.servers, one._unread_limit))
+            one.change = (lambda signal: signal) if signs else unsigned
+            one.sync._signalled = functools.partial(
+                one._loop.call_soon_threadsafe, callers[-1].receive
+            )
+            await callers[-1].connect(two.peer_id, 30, {"label": "again"})
+            assert (await two.called.get()).is_verified == signs
+            counts.append(len(two._calls.sessions_with(one.peer_id)))
+        await asyncio.gather(*(caller.close() for caller in callers))
+        assert counts == [1, 1, 1, 1, 2, 2, 1]
 
 
 async def test_unverified_offer_does_not_end_a_call_that_needs_verification(node):

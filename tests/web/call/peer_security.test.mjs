@@ -153,6 +153,16 @@ testCalls('only a verified call replaces a verified one', async ({ world, anna, 
   assert.deepEqual([channel.readyState, anna.page.openChannels.length], ['closed', 1]);
 });
 
+testCalls('one ID keeps at most one verified call and one unverified call', async (pair) => {
+  const { world, anna, call } = pair, counts = [];
+  for (const signs of [false, false, true, true, false, false, true]) {
+    /* Each host has the same ID, and none of them hangs up. */
+    assert((await call({}, Object.assign(addHost(world, 'ben'), { signs }), 'anna')).channel);
+    counts.push(anna.connections.length);
+  }
+  assert.deepEqual(counts, [1, 1, 1, 1, 2, 2, 1]);
+});
+
 /* --- Admission of callers -------------------------------------------------------------------- */
 
 const askLater = (asked) => ({
