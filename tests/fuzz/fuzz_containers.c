@@ -11,9 +11,11 @@
 
 static void check_inspection(struct container *container, const json_t *inspection)
 {
-    const struct container_facts facts = {
-        inspection, inspection, inspection, "h", 5000, 1, true, {"10.0.0.1", "fd00::1", false},
-        NULL};
+    const struct container_facts facts = {inspection, inspection,
+                                          inspection, "h",
+                                          5000,       1,
+                                          true,       {"10.0.0.1", "fd00::1", false},
+                                          NULL,       json_object_get(inspection, "Project")};
 
     json_decref(container_on_inspection(container, &facts));
     auto_free char *report =
@@ -25,7 +27,8 @@ static void check_inspection(struct container *container, const json_t *inspecti
     require(json_scan_is_valid(span_of_text(container->registration), NULL));
     json_auto_t *body = json_text_read(container->registration, 0);
     json_int_t port = json_integer_value(json_object_get(body, "port"));
-    const json_t *metadata = json_object_get(body, "metadata");
+    json_t *metadata = json_object_get(body, "metadata");
+    json_object_del(metadata, "compose_middlewares"); /* the node refuses it if there is no room */
     require(port > 0 && port <= UINT16_MAX);
     require(json_array_size(json_object_get(body, "archetypes")) > 0);
     require(strlen(json_text_in(metadata, "created")) == strlen("1970-01-01T00:00:00.000000000Z"));

@@ -14,6 +14,7 @@
 #include "tools/containers/binding.h"
 #include "tools/containers/inspection.h"
 #include "tools/containers/labels.h"
+#include "tools/containers/project.h"
 
 #define EXIT_PLANNED    "stopped" /* nodes count any other exit as a loss */
 #define DEFAULT_GRACE_S 10        /* the engine's, unless it is configured */
@@ -271,6 +272,18 @@ static char *container_encode(struct container *container, json_t *body)
     return memory_own(json_dumps(body, JSON_COMPACT | JSON_SORT_KEYS));
 }
 
+static json_t *container_describe(const json_t *inspection, const struct container_facts *facts,
+                                  json_t *warnings)
+{
+    json_t *body =
+        labels_registration(inspection, facts->owner, facts->host, &facts->addresses, warnings);
+    json_auto_t *middlewares = project_middlewares(inspection, facts->project);
+
+    if (body != NULL && middlewares != NULL)
+        json_object_set(json_object_get(body, "metadata"), "compose_middlewares", middlewares);
+    return body;
+}
+
 /* Returns the registration that the container would have if the engine reported this health. */
 static json_t *container_body_with_health(const struct container_facts *facts, const char *health,
                                           json_t *warnings)
@@ -279,7 +292,7 @@ static json_t *container_body_with_health(const struct container_facts *facts, c
 
     json_object_set_new(labels_member(inspection, "State", "Health"), "Status",
                         json_string(health));
-    return labels_registration(inspection, facts->owner, facts->host, &facts->addresses, warnings);
+    return container_describe(inspection, facts, warnings);
 }
 
 /* Returns true if the container's peer was registered during this run, with this health. */
@@ -315,8 +328,7 @@ static json_t *container_body(struct container *container, const struct containe
             run->health = results[i];
     if (is_starting && run->health != NULL)
         return container_body_with_health(facts, run->health, warnings);
-    return labels_registration(facts->inspection, facts->owner, facts->host, &facts->addresses,
-                               warnings);
+    return container_describe(facts->inspection, facts, warnings);
 }
 
 json_t *container_on_inspection(struct container *container, const struct container_facts *facts)

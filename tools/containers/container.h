@@ -43,6 +43,7 @@ struct container {
 
     bool needs_inspection;
     bool is_outdated;     /* its last inspection failed, so its peer stays as it is */
+    bool uses_project;    /* its peer depends on the middlewares of its Compose project */
     bool is_in_list;      /* the engine's last list had it */
     uint64_t fingerprint; /* of its entry in that list */
     json_t *warnings;     /* what has been printed about its labels */
@@ -87,6 +88,7 @@ struct container_facts {
     bool is_aurora_in_container; /* the node or this command */
     struct host_addresses addresses;
     const json_t *default_grace; /* the engine's default-stop-timeout, or NULL */
+    const json_t *project;       /* the list for project_middlewares, or NULL */
 };
 /* Applies an inspection. Returns an array of warnings, which the caller releases. */
 json_t *container_on_inspection(struct container *, const struct container_facts *);

@@ -19,6 +19,7 @@
 #include "tools/containers/labels.h"
 #include "tools/containers/listings.h"
 #include "tools/containers/notices.h"
+#include "tools/containers/project.h"
 #include "tools/containers/publisher.h"
 
 #define COMPARISON_MS   5000
@@ -65,6 +66,10 @@ static void reconciler_on_event(void *context, const json_t *event)
             r->compare_at_ms = client_now_ms() + NETWORK_SETTLE_MS;
         return;
     }
+    if (project_defines_middleware(labels_member(event, "Actor", "Attributes")))
+        TAILQ_FOREACH(container, &r->containers, link) {
+            container->needs_inspection |= container->uses_project;
+        }
     container = container_get(&r->containers, json_text_in(json_object_get(event, "Actor"), "ID"));
     if (container != NULL)
         container_on_event(container, event, client_now_ms());
@@ -159,6 +164,18 @@ static void reconciler_list(struct reconciler *r)
     free(response.text);
 }
 
+static void reconciler_fail_inspection(struct reconciler *r, struct container *container,
+                                       const struct engine_response *response)
+{
+    if (response->code == CURLE_COULDNT_CONNECT) {
+        reconciler_lose_engine(r, response);
+        return;
+    }
+    auto_free char *reason = engine_fault(&r->engine, response);
+    (void)notice_raise(&container->fault, memory_format("container %s cannot be inspected: %s",
+                                                        container->name, reason));
+}
+
 /* Inspects a container or image for `container`. Sets *object to NULL if it does not exist. Returns
  * false after any other error, which must never look like a container that is gone. */
 static bool reconciler_fetch(struct reconciler *r, struct container *container, const char *kind,
@@ -172,16 +189,28 @@ static bool reconciler_fetch(struct reconciler *r, struct container *container, 
     /* A socket proxy may deny images, which are only needed for their stop signal. */
     bool is_denied = strcmp(kind, "images") == 0 && response.status / 100 == 4;
     bool is_read = response.status == 404 || is_denied || json_text_of(*object, "Id") != NULL;
-    if (response.code == CURLE_COULDNT_CONNECT) {
-        reconciler_lose_engine(r, &response);
-    } else if (!is_read) {
-        auto_free char *reason = engine_fault(&r->engine, &response);
-
-        (void)notice_raise(&container->fault, memory_format("container %s cannot be inspected: %s",
-                                                            container->name, reason));
-    }
+    if (!is_read)
+        reconciler_fail_inspection(r, container, &response);
     free(response.text);
     return is_read;
+}
+
+/* Lists the containers of a Compose project, including stopped ones. Returns false after an error,
+ * which must never look like a project without a login. */
+static bool reconciler_fetch_project(struct reconciler *r, struct container *container,
+                                     const char *project, json_t **list)
+{
+    json_auto_t *filter = json_pack("{s:[s+]}", "label", PROJECT_LABEL "=", project);
+    auto_free char *text = memory_own(json_dumps(filter, JSON_COMPACT));
+    auto_free char *escaped = client_escape(text);
+    auto_free char *path = memory_format("/containers/json?all=1&filters=%s", escaped);
+    struct engine_response response = engine_get(&r->engine, path, INSPECT_TIMEOUT_MS);
+
+    *list = response.status == 200 ? json_text_read(response.text, 0) : NULL;
+    if (!json_is_array(*list))
+        reconciler_fail_inspection(r, container, &response);
+    free(response.text);
+    return json_is_array(*list);
 }
 
 /* Prints a container's warnings when they change. Takes ownership of the array. */
@@ -245,7 +274,7 @@ static void reconciler_check_drain(const struct container *container, const json
 
 static void reconciler_inspect(struct reconciler *r, struct container *container)
 {
-    json_auto_t *inspection = NULL, *owner = NULL, *image = NULL;
+    json_auto_t *inspection = NULL, *owner = NULL, *image = NULL, *project = NULL;
 
     container->needs_inspection = false; /* an event during the requests sets it again */
     container->is_outdated = true;
@@ -259,12 +288,17 @@ static void reconciler_inspect(struct reconciler *r, struct container *container
     if (container_is_drainable(inspection) &&
         !reconciler_fetch(r, container, "images", json_text_in(inspection, "Image"), &image))
         return;
+    const char *project_name = project_to_search(inspection);
+    container->uses_project = project_name != NULL;
+    if (project_name != NULL && !reconciler_fetch_project(r, container, project_name, &project))
+        return;
     json_auto_t *default_grace = dockerd_stop_timeout(r->engine.socket);
     const struct container_facts facts = {.inspection = inspection,
                                           .addresses = r->addresses,
                                           .default_grace = default_grace,
                                           .owner = owner != NULL ? owner : inspection,
                                           .image = image,
+                                          .project = project,
                                           .host = r->options->host,
                                           .drain_ms = r->options->drain_ms,
                                           .now_ms = client_now_ms(),

@@ -6,7 +6,7 @@
 
 struct dependency_search {
     const struct routing *routing;
-    const struct labels *own;
+    const struct labels *own; /* whose middlewares are left out, or NULL */
     struct table seen;
     struct dependency *found;
     size_t count, capacity;
@@ -34,7 +34,7 @@ static void dependency_add(struct dependency_search *search, const struct labels
 
     for (size_t at = 0; reference_next(label, &at, &one) && one.is_middleware;) {
         if (!reference_may_be_in_catalogue(&one) || reference_is_foreign(labels, &one) ||
-            labels_define(search->own, one.name_hash) ||
+            (search->own != NULL && labels_define(search->own, one.name_hash)) ||
             table_next(&search->seen, one.name_hash, &(size_t){0}) != NULL)
             continue;
         table_add(&search->seen, one.name_hash, search);
@@ -47,6 +47,21 @@ static void dependency_add(struct dependency_search *search, const struct labels
     }
 }
 
+/* Adds the members of the chains that have been found, and ends the search. */
+static size_t dependency_finish(struct dependency_search *search, struct dependency **out)
+{
+    for (size_t i = 0; i < search->count; i++) {
+        const struct container *owner = search->found[i].owner;
+
+        for (size_t k = 0; owner != NULL && k < owner->labels->count; k++)
+            if (owner->labels->all[k].name_hash == search->found[i].reference.name_hash)
+                dependency_add(search, owner->labels, &owner->labels->all[k]);
+    }
+    table_free(&search->seen);
+    *out = search->found;
+    return search->count;
+}
+
 size_t dependency_collect(const struct routing *routing, const struct labels *labels,
                           struct dependency **out)
 {
@@ -55,14 +70,14 @@ size_t dependency_collect(const struct routing *routing, const struct labels *la
     if (labels_have_several_routers(labels))
         for (size_t i = 0; i < labels->count; i++)
             dependency_add(&search, labels, &labels->all[i]);
-    for (size_t i = 0; i < search.count; i++) {
-        const struct container *owner = search.found[i].owner;
+    return dependency_finish(&search, out);
+}
 
-        for (size_t k = 0; owner != NULL && k < owner->labels->count; k++)
-            if (owner->labels->all[k].name_hash == search.found[i].reference.name_hash)
-                dependency_add(&search, owner->labels, &owner->labels->all[k]);
-    }
-    table_free(&search.seen);
-    *out = search.found;
-    return search.count;
+size_t dependency_collect_label(const struct routing *routing, const struct labels *labels,
+                                const struct label *label, struct dependency **out)
+{
+    struct dependency_search search = {.routing = routing};
+
+    dependency_add(&search, labels, label);
+    return dependency_finish(&search, out);
 }

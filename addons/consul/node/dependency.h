@@ -17,3 +17,6 @@ struct dependency {
 
 /* Returns the number of dependencies, including those of chains. Free *out with mem_free. */
 size_t dependency_collect(const struct routing *, const struct labels *, struct dependency **out);
+/* The same for one of the labels, but including the middlewares that they define themselves. */
+size_t dependency_collect_label(const struct routing *, const struct labels *, const struct label *,
+                                struct dependency **out);

@@ -37,6 +37,7 @@ enum fact_kind {
     FACT_PUBLISHED, /* a stack and a name: those that publish it */
     FACT_LOST,      /* a stack and a middleware: those whose definition has lost */
     FACT_LINKED,    /* a definer and a label: the replicas that are beside the label's service */
+    FACT_BOUND,     /* a definer and a middleware, or 0 for any: members whose project defines it */
     FACT_STACKS,    /* a definer: one member in each of the group's Compose projects */
     FACT_INDEXED,   /* a container: itself, while its routers can tie with guards */
     FACT_UNGUARDED, /* a definer: the members beside a router whose login it could bypass */

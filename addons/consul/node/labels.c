@@ -148,6 +148,8 @@ static struct labels *labels_parse(const struct peer_description *peer, bool wan
         labels->container = labels_copy_name(&room, peer->metadata, "container");
         labels->compose_project = labels_copy_name(&room, peer->metadata, "compose_project");
         labels->compose_service = labels_copy_name(&room, peer->metadata, "compose_service");
+        struct span list = json_scan_member(peer->metadata, "compose_middlewares");
+        labels->compose_middlewares = list.len > 0 ? label_copy(&room, list) : span_of("", 0);
     }
     return labels;
 }

@@ -37,6 +37,7 @@ struct labels {
     bool has_guard_gap; /* guards may not refuse a lost router's requests; set by outcome_judge */
     /* From the metadata of `aurora containers`, or empty. Only labels_read_with_names sets them. */
     struct span container, compose_project, compose_service;
+    struct span compose_middlewares; /* a JSON array; see tools/containers/project.h */
     size_t count;
     struct label all[];
 };

@@ -105,6 +105,7 @@ static bool container_is_same(const struct container *a, const struct container 
                    a->stack == b->stack && left->count == right->count &&
                    span_equal(left->container, right->container) &&
                    span_equal(left->compose_project, right->compose_project) &&
+                   span_equal(left->compose_middlewares, right->compose_middlewares) &&
                    span_equal(left->compose_service, right->compose_service);
 
     for (size_t i = 0; is_same && i < left->count; i++)

@@ -2,7 +2,9 @@
 /* stack.c - keeps references to other containers' names within a stack */
 #include "addons/consul/node/stack.h"
 
-#include "addons/consul/node/reference.h"
+#include "addons/consul/node/dependency.h"
+#include "base/json_scan.h"
+#include "base/mem.h"
 
 struct container *stack_definer(struct container *container)
 {
@@ -65,6 +67,48 @@ static bool stack_is_left_by(const struct routing *routing, const struct contain
     return false;
 }
 
+/* Publishes the middlewares that the container's Compose project defines. The rank and the value
+ * are 1 if its stack lacks the definition now, so one replica beside the definition is enough. */
+static void stack_bind_middlewares(struct routing *routing, struct container *container)
+{
+    uint64_t serial = stack_definer(container)->serial;
+    struct span list = container->labels->compose_middlewares, item, name;
+    struct json_members items;
+
+    if (!json_scan_elements_begin(&items, list))
+        return;
+    uint8_t *room = mem_alloc(list.len);
+    facts_publish(routing->facts, facts_key(FACT_BOUND, serial, 0), 0, 0);
+    while (json_scan_elements_next(&items, &item) && json_scan_text(item, room, &name)) {
+        struct span protocol = take_until(&name, '.');
+        uint64_t hash = labels_hash_name(protocol, span_of_text("middlewares"), name);
+        bool is_absent = !claim_has_fact(routing, FACT_PUBLISHED, container->stack, hash);
+
+        facts_publish(routing->facts, facts_key(FACT_BOUND, serial, hash), is_absent, is_absent);
+    }
+    mem_free(room);
+}
+
+/* Returns true if the label leads to another stack's middleware instead of its own project's, such
+ * as staging's login while production's is stopped. One that nobody defines is simply missing. */
+static bool stack_middleware_is_replaced(const struct routing *routing, struct container *container,
+                                         const struct label *label)
+{
+    uint64_t serial = stack_definer(container)->serial;
+    bool is_replaced = false;
+    struct dependency *all;
+    size_t count = dependency_collect_label(routing, container->labels, label, &all);
+
+    for (size_t i = 0; i < count; i++) {
+        const struct fact *bound = facts_first(
+            routing->facts, facts_key(FACT_BOUND, serial, all[i].reference.name_hash), FACT_VALUE);
+
+        is_replaced |= all[i].owner != NULL && bound != NULL && bound->value != 0;
+    }
+    mem_free(all);
+    return is_replaced;
+}
+
 /* One replica beside the service is enough, so that hosts can be updated in turn. */
 void stack_link_services(struct routing *routing, struct container *container)
 {
@@ -72,6 +116,7 @@ void stack_link_services(struct routing *routing, struct container *container)
     const struct labels *labels = definer->labels;
     struct reference to;
 
+    stack_bind_middlewares(routing, container);
     for (size_t i = 0; definer != container && i < labels->count; i++) {
         const struct label *one = &labels->all[i];
 
@@ -84,9 +129,11 @@ void stack_link_services(struct routing *routing, struct container *container)
 void stack_check_references(const struct routing *routing, struct container *container)
 {
     struct labels *labels = container->labels;
+    bool is_bound = claim_has_fact(routing, FACT_BOUND, stack_definer(container)->serial, 0);
 
     for (size_t i = 0; i < labels->count; i++)
         labels->all[i].leaves_stack =
-            stack_is_left_by(routing, container, labels, &labels->all[i]) &&
-            !claim_has_fact(routing, FACT_LINKED, container->serial, i);
+            (stack_is_left_by(routing, container, labels, &labels->all[i]) &&
+             !claim_has_fact(routing, FACT_LINKED, container->serial, i)) ||
+            (is_bound && stack_middleware_is_replaced(routing, container, &labels->all[i]));
 }

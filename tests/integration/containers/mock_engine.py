@@ -138,7 +138,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         elif kind == "images":
             self.send(200, {"Id": name, "Config": engine.image_config})
         else:
-            self.send(*engine.look_up(name))
+            self.send(*engine.look_up(name, "all=1" in path))
 
     def do_POST(self) -> None:
         path, _, number = self.path.partition("/kill?signal=")
@@ -205,11 +205,11 @@ class MockEngine:
         while self.streams:
             self.streams.pop().put(b"")
 
-    def look_up(self, name: str) -> tuple[int, object]:
+    def look_up(self, name: str, lists_all: bool = False) -> tuple[int, object]:
         with self.lock:
             if name == "json":
                 return 200, [one.entry() for one in self.containers.values()
-                             if one.status in ("running", "paused")]  # fmt: skip
+                             if lists_all or one.status in ("running", "paused")]  # fmt: skip
             if name in self.containers:
                 return 200, self.containers[name].inspection()
         return 404, {"message": f"No such container: {name}"}

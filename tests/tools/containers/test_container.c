@@ -53,7 +53,7 @@ static void inspect(struct world *world)
     const struct container_facts facts = {
         inspection, inspection,    NULL,  "h",
         DRAIN_MS,   world->now_ms, false, {"10.0.0.1", "fd00::1", false},
-        NULL};
+        NULL,       NULL};
 
     only(world)->needs_inspection = false;
     json_decref(container_on_inspection(only(world), &facts));

@@ -148,6 +148,7 @@ static void random_change(unsigned router_names)
 {
     static const char *const services[] = {"a", "a", "A", "b", "c", "d", "e"};
     static const char *const projects[] = {"", "p", "p", "q"};
+    static const char *const bound[] = {"null", "[\"http.m0\"]", "[\"http.m1\",\"http.m2\",1]"};
     static struct {
         char labels[TEXT_BYTES];
         const char *service;
@@ -165,8 +166,9 @@ static void random_change(unsigned router_names)
         recent[slot].service = PICK(services);
     }
     (void)snprintf(metadata, sizeof metadata,
-                   "{\"created\":\"%u\",\"compose_project\":\"%s\",\"labels\":{%s}}", roll(6),
-                   PICK(projects), recent[slot].labels);
+                   "{\"created\":\"%u\",\"compose_project\":\"%s\",\"compose_middlewares\":%s,"
+                   "\"labels\":{%s}}",
+                   roll(6), PICK(projects), PICK(bound), recent[slot].labels);
     site_put(id, recent[slot].service, roll(4) == 0 ? STAGE_OTHER : STAGE_OWN, metadata,
              roll(4) != 0);
 }
