@@ -19,6 +19,8 @@ from drivers import SOON_S, Driver, Make, Refusal, kept, new, record
 from harness import Cluster, Node, aurora, secret_file, wait_until
 from python_stage import tls_to
 
+import aurora_p2p_client  # noqa: E402 (python_stage sets the path)
+
 pytestmark = pytest.mark.extended("needs Node.js")
 
 PUBLIC = ("public", "read", "register:browser/visitor-*", "send:browser")
@@ -166,6 +168,32 @@ def test_visitor_without_a_token_is_protected_too(
             attempt()
         assert refused.value.status in (401, 403)
     assert record(site, client.peer_id)
+
+
+@pytest.mark.parametrize("can_store, has_fixed_id", [(True, True), (False, True), (False, False)])
+def test_original_module_protects_a_peer_unless_a_restart_would_lose_it(
+    site: Node, server: Any, authority: Authority, monkeypatch: pytest.MonkeyPatch,
+    can_store: bool, has_fixed_id: bool,
+) -> None:
+    proxy = Proxy(server, site, key=token(site, "public", "read", "register"))
+    relay = server(tls_to(proxy.url.removeprefix("http://"), authority))
+    url, trust = f"https://127.0.0.1:{relay.port}/dev", str(authority.file)
+    if not can_store:
+        monkeypatch.setenv("XDG_CONFIG_HOME", str(authority.file))  # it is no directory
+
+    def program(**more: Any) -> Any:
+        return aurora_p2p_client.AuroraP2PClient(url, "worker-1" if has_fixed_id else None,
+                                                 verify=trust, **more)
+
+    for _ in "first run", "restart":
+        with program() as client:
+            assert client.heartbeat()
+    neighbour = requests.delete(f"{url}/v1/peers/{client.peer_id}", verify=trust, timeout=SOON_S)
+    assert neighbour.status_code == (200 if has_fixed_id and not can_store else 401)
+    if can_store:
+        with program(auto_register=False) as cleaner:
+            cleaner.deregister()
+        assert site.peers() == {}
 
 
 def test_refused_first_registration_is_repeated(site: Node, make: Make, server: Any) -> None:

@@ -161,6 +161,14 @@ def token_of(protect: bool | str, peer_id: str | None, identity: Identity | None
     return secrets.token_hex(16)
 
 
+def can_store_secret() -> bool:
+    """Returns True if token_of() gives a fixed ID the same token after a restart."""
+    try:
+        return bool(seed_in(config_folder() / SECRET_FILE))
+    except (AuroraError, RuntimeError):  # the latter for a user without a home directory
+        return False
+
+
 def as_list(texts: Texts) -> list[str]:
     return [texts] if isinstance(texts, str) else list(texts or [])
 

@@ -40,7 +40,7 @@ from ..transport.connection import Connection, Unheard
 from ..transport.keeper import Keeper
 from ..transport.nodes import Message, Nodes, is_outage
 from . import missing_port
-from .arguments import DEFAULT_PORT
+from .arguments import DEFAULT_PORT, can_store_secret
 from .confirmation import Confirmation, confirmation_in, write
 from .registration import DEFAULT_TTL_S, Registration
 
@@ -272,13 +272,17 @@ class Life:
     async def _find_public_site(self) -> None:
         """A public site's proxy adds a public token to requests that have none, so only the node
         knows that we are a visitor. Such a site uses HTTPS, and other nodes are spared the request.
-        The original service's module keeps that service's unprotected leases."""
+        """
         own, nodes = self._registration, self._nodes
-        if (self._is_at_public_site is not None or own.token or own.secret or own.always_has_address
+        if (self._is_at_public_site is not None or own.token or own.secret
                 or nodes.token.get() or not any(url.startswith("https:") for url in nodes.urls)):
             return
         try:
-            self._is_at_public_site = (await nodes.ask("GET", "/v1")).get("visitor") is True
+            is_visitor = (await nodes.ask("GET", "/v1")).get("visitor") is True
+            # Programs of the original service never deregister, so with a random lease token,
+            # each restart would be refused. They keep the lease that belongs to their address.
+            needs_secret = own.always_has_address and own.peer_id != own.random_id
+            self._is_at_public_site = is_visitor and (not needs_secret or can_store_secret())
         except AuroraError as error:  # another kind of proxy may not pass this route on
             if is_outage(error) or getattr(error, "status", 0) == 429:
                 raise
@@ -579,6 +583,7 @@ class Life:
             if is_restart and self._registration.reports.get("health"):
                 how["exit"] = "stopped"
             if await self._ask_home("goodbye", how) is None and not is_restart:
+                await self._find_public_site()  # an earlier run may have registered the peer
                 await self.with_token(lambda token: self._write("DELETE", self._path, None, token))
             reason = "requested by the program"
         except AuroraError as error:
