@@ -24,8 +24,8 @@ import bulk  # noqa: E402
 import manual  # noqa: E402
 from certificates import Authority  # noqa: E402
 from harness import BUILD, Cluster, Node, aurora, secret_file, wait_until  # noqa: E402
-from python_stage import Server, read_request  # noqa: E402
-from visitor_site import Site  # noqa: E402
+from python_stage import Server, read_request, tls_to  # noqa: E402
+from visitor_site import Site, Visitor  # noqa: E402
 
 CALLS = ("register", "heartbeat", "discover", "sample", "health_check")
 TOKEN = "a-token-that-must-stay-secret"
@@ -480,19 +480,86 @@ def test_lease_token_protects_the_peer(node: Node) -> None:
     assert not node.peers()
 
 
-def test_visitor_moves_and_restarts(cluster: Cluster) -> None:
-    site = Site(cluster)
-    visitor = site.visitor("198.51.100.1")
-
+def proxy_for(visitor: Callable[[], Visitor]) -> Server:
+    """Starts a public site's proxy, which adds the current visitor's address and public token."""
     def forward(connection: socket.socket, _: Server) -> None:
         with connection.makefile("rb") as stream:
             method, path, _version = stream.readline().decode().split()
             headers = http.client.parse_headers(stream)
             body = stream.read(int(headers.get("Content-Length", 0)))
-        response = visitor.request(method, path, headers=dict(headers), data=body)
-        connection.sendall(b"HTTP/1.0 %d X\r\n\r\n%s" % (response.status_code, response.content))
+        response = visitor().request(method, path, headers=dict(headers), data=body)
+        connection.sendall(b"HTTP/1.0 %d X\r\nContent-Length: %d\r\n\r\n%s"
+                           % (response.status_code, len(response.content), response.content))
 
-    proxy = cleanup.enter_context(Server(forward))
+    return cleanup.enter_context(Server(forward))
+
+
+def https_to(address: str, folder: pathlib.Path) -> tuple[str, dict[str, str]]:
+    """Starts a TLS relay. Returns its URL, and the variables with which a client trusts it."""
+    authority = Authority(folder / "authority")
+    relay = cleanup.enter_context(Server(tls_to(address.removeprefix("http://"), authority)))
+    return f"https://127.0.0.1:{relay.port}/dev", {"SSL_CERT_FILE": str(authority.file)}
+
+
+@pytest.mark.parametrize("has_token", [True, False])
+def test_neighbour_cannot_change_the_peer_of_a_visitor(cluster: Cluster, has_token: bool) -> None:
+    site = Site(cluster)
+    neighbour = site.visitor("198.51.100.1")
+    url, trust = https_to(proxy_for(lambda: neighbour).url, cluster.folder)
+
+    def agent(home: str) -> Client:
+        return Client(url, {**trust, "HOME": str(cluster.folder / home)}, peer_id="visitor-a",
+                      archetypes=["browser"], token=site.page if has_token else "")
+
+    neighbour.register("visitor-a").raise_for_status()  # as the program's previous release did
+    for _ in "first run", "restart":
+        client = agent("home")
+        client.ok("register", "10.0.0.1")
+        assert neighbour.register("visitor-a").status_code in (401, 403)
+        assert neighbour.remove("visitor-a").status_code in (401, 403)
+        agent("other").error("register", status=403)
+        client.ok("set_metadata", {"load": 1})
+        client.ok("heartbeat")
+    site.node.session.delete(site.node.url("/v1/peers/visitor-a")).raise_for_status()
+    client.ok("heartbeat")
+    assert neighbour.remove("visitor-a").status_code in (401, 403)
+    agent("home").ok("deregister")
+    assert not site.node.peers()
+
+
+def test_visitor_that_cannot_store_a_secret_can_restart(cluster: Cluster) -> None:
+    site = Site(cluster)
+    for _ in "first run", "restart":
+        Client(site.node.http, token=site.page, peer_id="visitor-a",
+               archetypes=["browser"]).ok("register")
+
+
+def test_peer_of_a_client_that_is_no_visitor_is_unprotected(cluster: Cluster) -> None:
+    private, token = secured(cluster, "read", "register")
+    for node, key in (private, token), (cluster.add("open", seeds=[]), ""):
+        url, trust = https_to(node.http, cluster.folder)
+        Client(url, {**trust, "HOME": str(cluster.folder)}, token=key).ok("register")
+        assert node.get(f"/v1/peers/me?access_token={key}").json()["has_token"] is False
+
+
+@pytest.mark.parametrize("status, is_sent", [(200, True), (404, True), (429, False), (503, False)])
+def test_registration_waits_for_a_site_that_may_be_public(
+        tmp_path: pathlib.Path, status: int, is_sent: bool) -> None:
+    """A proxy that passes on only some routes may have a web page at the others."""
+    def respond(connection: socket.socket, _: Server) -> None:
+        is_get = read_request(connection).startswith("GET")
+        code, body = (status, b"<html>") if is_get else (200, b'{"peer_id":"me"}')
+        connection.sendall(b"HTTP/1.0 %d X\r\nContent-Length: %d\r\n\r\n%s"
+                           % (code, len(body), body))
+
+    url, trust = https_to(cleanup.enter_context(Server(respond)).url, tmp_path)
+    assert ("ok" in Client(url, trust).call("register")) == is_sent
+
+
+def test_visitor_moves_and_restarts(cluster: Cluster) -> None:
+    site = Site(cluster)
+    visitor = site.visitor("198.51.100.1")
+    proxy = proxy_for(lambda: visitor)
 
     def agent(**env: str) -> Client:
         return Client(proxy.url, env, peer_id="visitor-a", archetypes=["browser"])

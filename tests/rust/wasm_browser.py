@@ -140,6 +140,18 @@ def test_four_functions_have_the_original_results(page: Page, node: Node, url: s
     assert remaining_s() + time.monotonic() - sent >= 299
 
 
+@pytest.mark.parametrize("is_visitor", [True, False])
+def test_only_a_visitor_is_protected_and_registers_again(
+        page: Page, node: Node, url: str, is_visitor: bool) -> None:
+    url = url if is_visitor else node.url(f"/dev/access_token={token(node, 'register')}")
+    page.ok(call("register", url, "visitor-1", ["browser"], "browser", 0))
+    neighbour = {"X-Api-Key": url.partition("=")[2]}
+    peer = node.url("/v1/peers/visitor-1")
+    assert node.session.delete(peer, headers=neighbour).status_code == (401 if is_visitor else 200)
+    node.session.delete(peer)
+    assert ("ok" in page.evaluate(call("heartbeat", url, "visitor-1"))) == is_visitor
+
+
 def test_truncated_list_is_read_in_pages(page: Page, node: Node, url: str) -> None:
     line = f"POST /register?wait=none&access_token={node.session.headers['X-Api-Key']}"
     bulk.send_all(node, ((line, {"peer_id": f"p{number}", "port": 0}) for number in range(1001)))

@@ -111,6 +111,9 @@ def test_example_sends_a_tensor_to_the_python_pool_and_to_a_second_agent(
                 const first = await open(), second = await open();
                 return [await click(first, 'pool'), await click(first, 'other'),
                         await click(second, 'other')];""") == ["31 32", "2 4 6", "2 4 6"]
+            one, _ = node.get(f"/discover?archetype=browser&access_token={public}").json()["peers"]
+            neighbour = node.url(f"/v1/peers/{one['peer_id']}?access_token={public}")
+            assert node.session.delete(neighbour).status_code == 401
 
 
 def test_requests_and_parts_reach_a_javascript_worker(page: Page) -> None:

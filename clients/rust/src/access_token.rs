@@ -2,6 +2,7 @@
 //! The access token that a client sends: a fixed one, or the latest from a file.
 
 use crate::error::DiscoveryError;
+use serde_json::Value;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -89,6 +90,18 @@ impl TokenFile {
         }
         self.is_unreadable = result.is_err();
     }
+}
+
+/// Returns whether this is a token of `aurora token new --can public`, from its base64url payload.
+pub(crate) fn is_public(token: &str) -> bool {
+    const DIGITS: &str = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+    let payload = token.split('.').nth(1).unwrap_or_default();
+    let digits: Vec<_> = payload.chars().filter_map(|c| DIGITS.find(c)).collect();
+    // Each byte lies within two digits, and each fourth digit starts no byte.
+    let pairs = digits.windows(2).enumerate().filter(|(at, _)| at % 4 != 3);
+    let bytes = pairs.map(|(at, pair)| ((pair[0] * 64 + pair[1]) >> (4 - at % 4 * 2)) as u8);
+    let claims: Value = serde_json::from_slice(&bytes.collect::<Vec<_>>()).unwrap_or_default();
+    claims.get("public_scope").is_some()
 }
 
 fn lock(file: &Mutex<TokenFile>) -> MutexGuard<'_, TokenFile> {

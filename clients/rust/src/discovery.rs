@@ -132,7 +132,8 @@ impl DiscoveryClient {
     }
 
     /// Protects the peer: only a client with this token can then change or remove it. The token is
-    /// a secret of your choice, and must be the same after a restart.
+    /// a secret of your choice, and must be the same after a restart. A public site's visitor does
+    /// not need this, unless it cannot store the secret from which the client derives a token.
     #[must_use]
     pub fn with_lease_token(mut self, token: impl Into<String>) -> Self {
         self.lease = Lease::protected_by(token.into());
@@ -285,7 +286,8 @@ impl DiscoveryClient {
             return result;
         }
         let node = self.node()?;
-        if self.lease.is_protected {
+        self.protect_visitor().await?;
+        if self.is_protected() {
             let token = self.lease.token(&self.peer_id);
             return node.write("/v1/peers", registration, Some(&token)).await;
         }
@@ -293,9 +295,23 @@ impl DiscoveryClient {
         node.write("/register", &body, None).await
     }
 
+    /// An unprotected visitor's peer belongs to its address, which neighbours behind a NAT share.
+    pub(crate) async fn protect_visitor(&self) -> Result<(), DiscoveryError> {
+        if !self.is_protected() && self.node()?.is_visitor().await? {
+            self.lease.protect_if_secret_is_stored();
+        }
+        Ok(())
+    }
+
+    /// This is public only for the crate that exports the original functions to JavaScript.
+    #[doc(hidden)]
+    pub fn is_protected(&self) -> bool {
+        self.lease.is_protected()
+    }
+
     /// Adds the token with which an unprotected visitor keeps its peer at another address.
     fn with_own_token(&self, mut body: Value) -> Value {
-        if !self.lease.is_protected {
+        if !self.is_protected() {
             body["lease_token"] = self.lease.token(&self.peer_id).into();
         }
         body

@@ -2,22 +2,34 @@
 //! The lease token, with which a client proves that it owns its peer.
 
 use std::hash::Hasher;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 const SECRET_DIGITS: usize = 64;
 
 #[derive(Clone, Default)]
 pub(crate) struct Lease {
-    /// Whether every change needs the token. Otherwise, only a visitor at a new address needs it.
-    pub is_protected: bool,
+    is_protected: Arc<AtomicBool>,
     token: Arc<Mutex<Option<String>>>,
 }
 
 impl Lease {
     pub fn protected_by(token: String) -> Self {
         Self {
-            is_protected: true,
+            is_protected: Arc::new(true.into()),
             token: Arc::new(Mutex::new(Some(token))),
+        }
+    }
+
+    /// Whether every change needs the token. Otherwise, only a visitor at a new address needs it.
+    pub fn is_protected(&self) -> bool {
+        self.is_protected.load(Ordering::Relaxed)
+    }
+
+    /// Without a stored secret, protection would lock the restarted program out of its own peer.
+    pub fn protect_if_secret_is_stored(&self) {
+        if stored_secret().is_some() {
+            self.is_protected.store(true, Ordering::Relaxed);
         }
     }
 
@@ -31,8 +43,7 @@ impl Lease {
 /// Without a stored secret, the token is random. A restarted program then still owns its peer at
 /// the same address, so that is no reason for a warning.
 fn derive(peer_id: &str) -> String {
-    let secret = secret::stored().filter(|text| is_secret(text));
-    let secret = secret.unwrap_or_else(secret::random);
+    let secret = stored_secret().unwrap_or_else(secret::random);
     let key = |at: usize| u64::from_str_radix(&secret[at..at + 16], 16).unwrap_or_default();
     let half = |at: usize| {
         // The replacement, `DefaultHasher`, takes no key and may change between Rust releases.
@@ -42,6 +53,10 @@ fn derive(peer_id: &str) -> String {
         hasher.finish()
     };
     format!("{:016x}{:016x}", half(0), half(32))
+}
+
+fn stored_secret() -> Option<String> {
+    secret::stored().filter(|text| is_secret(text))
 }
 
 fn is_secret(text: &str) -> bool {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //! Sends HTTP requests to one node.
 
-use crate::access_token::AccessToken;
+use crate::access_token::{is_public, AccessToken};
 use crate::error::{error, request_error, DiscoveryError};
 use reqwest::{header::HeaderMap, header::HeaderValue, Client, RequestBuilder, Url};
 use serde::de::DeserializeOwned;
@@ -54,6 +54,22 @@ impl Node {
     ) -> Result<(T, HeaderMap), DiscoveryError> {
         let url = format!("{}{path}", self.base_url);
         self.send(|| self.http.get(&url).query(query)).await
+    }
+
+    /// A public site's proxy adds a public token to requests that have none, so only the node knows
+    /// that we are a visitor. Such a site uses HTTPS, and other nodes are spared the request.
+    pub async fn is_visitor(&self) -> Result<bool, DiscoveryError> {
+        let (token, _) = self.token.candidates();
+        if !token.trim().is_empty() || !self.base_url.starts_with("https:") {
+            return Ok(is_public(&token));
+        }
+        match self.read::<Value>("/v1", &[]).await {
+            Ok((routes, _)) => Ok(routes["visitor"] == true),
+            // Another kind of proxy may refuse this route, or have a web page there.
+            Err(failure) if failure.message == not_a_node().message => Ok(false),
+            Err(failure) if matches!(failure.status, None | Some(429 | 502..=504)) => Err(failure),
+            Err(_) => Ok(false),
+        }
     }
 
     pub async fn write(

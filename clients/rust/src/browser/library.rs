@@ -151,6 +151,8 @@ impl DiscoveryClient {
         let at_node = format!("{}/clients/web/aurora.js", node.base_url);
         let url = self.calls.library_url.as_ref().unwrap_or(&at_node);
         let class = js::load(url).settled().await?;
+        let protection = self.protect_visitor().await;
+        protection.map_err(|cause| CallError::new(ErrorKind::Unreachable, cause))?;
         if let Some(running) = key.get() {
             return Ok(running.library()); // another call has loaded it meanwhile
         }
@@ -165,7 +167,7 @@ impl DiscoveryClient {
         options["endpoints"] = json!([node.base_url]);
         options["peerId"] = json!(self.peer_id);
         options["leaseToken"] = json!(self.lease.token(&self.peer_id));
-        options["protect"] = json!(self.lease.is_protected);
+        options["protect"] = json!(self.is_protected());
         options["deadlineMs"] = json!(node.timeout.as_secs_f64() * 1000.0);
         let (token, _) = node.token.candidates();
         if !token.trim().is_empty() {

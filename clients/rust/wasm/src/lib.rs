@@ -8,7 +8,14 @@
 
 use aurora_wasm_client::{DiscoveryClient, DiscoveryConfig};
 use js_sys::{Array, JSON};
+use std::{cell::RefCell, collections::HashMap};
 use wasm_bindgen::prelude::*;
+
+thread_local! {
+    /// The clients of protected peers, by endpoint and ID. A node's `/heartbeat` restores only an
+    /// unprotected peer that has expired, so a protected one needs its client to register again.
+    static PROTECTED: RefCell<HashMap<[Option<String>; 2], DiscoveryClient>> = RefCell::default();
+}
 
 /// Registers a peer for 300 seconds. Returns the string `{"status":"registered"}`.
 #[wasm_bindgen]
@@ -22,6 +29,10 @@ pub async fn discovery_register(
     let mut client = client(&endpoint, &peer_id, archetype_list(&archetypes)?)?;
     let (address, port) = (string("address", &address)?, port_number(&port)?);
     client.register(address, port).await?;
+    if client.is_protected() {
+        let key = [endpoint.as_string(), peer_id.as_string()];
+        PROTECTED.with(|all| all.borrow_mut().insert(key, client));
+    }
     Ok(r#"{"status":"registered"}"#.into())
 }
 
@@ -46,7 +57,11 @@ pub async fn discovery_heartbeat(
     #[wasm_bindgen(unchecked_param_type = "string")] endpoint: JsValue,
     #[wasm_bindgen(unchecked_param_type = "string")] peer_id: JsValue,
 ) -> Result<String, String> {
-    let mut client = client(&endpoint, &peer_id, Vec::new())?;
+    let key = [endpoint.as_string(), peer_id.as_string()];
+    let mut client = match PROTECTED.with(|all| all.borrow().get(&key).cloned()) {
+        Some(client) => client,
+        None => client(&endpoint, &peer_id, Vec::new())?,
+    };
     client.registered = true;
     client.heartbeat().await?;
     Ok(r#"{"status":"ok"}"#.into())
