@@ -154,7 +154,7 @@ static enum exit_status run_invite(const struct request *request)
         return status;
     /* expose_apply has checked only the file, which the user may have edited without a restart. */
     if (is_service && json_is_true(json_object_get(answer, "access_is_write")) &&
-        expose_is_public(advertise)) {
+        expose_is_public(bind, advertise)) {
         output_say("the node still runs with `access = write`, so anyone who reaches it can list "
                    "your peers; run `sudo systemctl restart aurora` to apply " SERVICE_CONFIG
                    ", and run this command again");
@@ -167,7 +167,7 @@ static enum exit_status run_invite(const struct request *request)
                                   "--bind and --advertise apply only to the service; if "
                                   "you started the node yourself, restart it with --bind, "
                                   "--advertise, --http, --key-file and --access %s",
-                                  expose_is_public(advertise) ? "all" : "write");
+                                  expose_is_public(bind, advertise) ? "all" : "write");
         output_say("the invitation does not contain the address that you specified. It contains "
                    "the addresses at which the HTTP port is open (add one with --bind), or only "
                    "`http-url` if " SERVICE_CONFIG " sets that");
@@ -198,8 +198,8 @@ const struct command command_invite = {
         "                   port 4747 are forwarded to this machine. If HTTP is still closed,\n"
         "                   it opens at the address of the default route\n"
         "\n"
-        "With a public address or a hostname, --advertise sets `access = all`, so that reading\n"
-        "needs a token too. It refuses if `access = write` is set, and keeps `access = open`.\n"
+        "With a public address or a hostname, both set `access = all`, so that reading needs a\n"
+        "token too. They refuse if `access = write` is set, and keep `access = open`.\n"
         "\n"
         "example: sudo aurora invite --bind 10.0.0.1\n"
         "example: sudo aurora invite --advertise home.example.net\n"

@@ -152,7 +152,7 @@ static bool name_resolves(const char *value)
 }
 
 /* A host name always counts, because it may resolve differently elsewhere, or later. */
-bool expose_is_public(const char *advertise)
+static bool advertise_is_public(const char *advertise)
 {
     char ip[INET6_ADDRSTRLEN];
     if (advertise == NULL)
@@ -163,20 +163,29 @@ bool expose_is_public(const char *advertise)
     return if_nametoindex(host) == 0 || own_ip_interface_is_public(host);
 }
 
+bool expose_is_public(const char *bind, const char *advertise)
+{
+    char ip[INET6_ADDRSTRLEN];
+    return advertise_is_public(advertise) ||
+           (bind != NULL && own_ip_parse(bind, ip) && own_ip_covers_public(ip));
+}
+
 /* With `access = write`, anyone who reaches the HTTP port can list all peers. Raising that setting
  * here would silently cut off readers without a token, such as Traefik and Prometheus. */
-static bool access_permits(const json_t *report, const char *advertise)
+static bool access_permits(const json_t *report, const char *ip, const char *advertise)
 {
-    if (strcmp(json_text_in(report, "access"), "write") != 0 || !expose_is_public(advertise))
+    if (strcmp(json_text_in(report, "access"), "write") != 0 || !expose_is_public(ip, advertise))
         return true;
-    output_say(
-        "--advertise %s: with `access = write`, anyone on the internet could list your peers "
-        "and their labels, so nothing was changed. Give tokens to readers such as Traefik and "
-        "Prometheus (`aurora token new --can read`), set `access = all` in " SERVICE_CONFIG
-        ", restart the node, and run this command again. To keep anonymous reads instead, set "
-        "`advertise = %s` in that file, restart the node, and run `aurora invite` without "
-        "--advertise",
-        advertise, advertise);
+    bool is_advertised = advertise_is_public(advertise);
+    auto_free char *settings = is_advertised ? memory_format("`advertise = %s`", advertise)
+                                             : memory_format("`bind` and `http`");
+    output_say("with `access = write`, anyone on the internet could list your peers and their "
+               "labels at %s, so nothing was changed. Give tokens to readers such as Traefik and "
+               "Prometheus (`aurora token new --can read`), set `access = all` in " SERVICE_CONFIG
+               ", restart the node, and run this command again. To keep anonymous reads instead, "
+               "use a private address, or set %s in that file, restart the node, and run `aurora "
+               "invite` without options",
+               is_advertised ? advertise : ip, settings);
     return false;
 }
 
@@ -192,7 +201,7 @@ static void put_advertise(const struct opening *opening, const char *value)
     fprintf(opening->added, "%s\n", line);
 }
 
-static bool set_advertise(const struct opening *opening, const char *value)
+static bool advertise_is_valid(const char *value)
 {
     size_t len = strspn(value, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
                                "-._:[]");
@@ -204,11 +213,7 @@ static bool set_advertise(const struct opening *opening, const char *value)
                    value);
         return false;
     }
-    if ((!advertised_ip(value, ip) && !name_resolves(value)) ||
-        !access_permits(opening->report, value))
-        return false;
-    put_advertise(opening, value);
-    return true;
+    return advertised_ip(value, ip) || name_resolves(value);
 }
 
 static bool bind_read(const char *bind, char ip[INET6_ADDRSTRLEN])
@@ -241,21 +246,25 @@ static bool bind_choose(const char *advertise, char ip[INET6_ADDRSTRLEN])
     return false;
 }
 
-static bool opening_plan(const struct opening *opening, const char *bind, const char *advertise)
+/* Writes the address at which the HTTP port opens, if any, to `ip`, which must be empty. */
+static bool opening_plan(const struct opening *opening, const char *bind, const char *advertise,
+                         char ip[INET6_ADDRSTRLEN])
 {
-    char ip[INET6_ADDRSTRLEN];
+    char advertised[INET6_ADDRSTRLEN];
     const json_t *http = json_object_get(opening->report, "http");
+    bool chooses = bind == NULL && !list_covers(http, NULL);
     if (bind == NULL && advertise == NULL)
         return true;
-    if ((advertise != NULL && !set_advertise(opening, advertise)) ||
-        (bind != NULL && !bind_read(bind, ip)))
+    if ((advertise != NULL && !advertise_is_valid(advertise)) ||
+        (bind != NULL && !bind_read(bind, ip)) || (chooses && !bind_choose(advertise, ip)) ||
+        !access_permits(opening->report, ip, advertise))
         return false;
-    bool is_v6 = bind == NULL && advertised_ip(advertise, ip) && own_ip_is_v6(ip);
+    if (advertise != NULL)
+        put_advertise(opening, advertise);
+    bool is_v6 = bind == NULL && advertised_ip(advertise, advertised) && own_ip_is_v6(advertised);
     if (!open_gossip(opening, bind != NULL ? ip : is_v6 ? "::" : "0.0.0.0"))
         return false;
-    if (bind == NULL && !list_covers(http, NULL)) {
-        if (!bind_choose(advertise, ip))
-            return false;
+    if (chooses) {
         output_say("opening the HTTP port at %s; use --bind to add another address", ip);
         open_http(opening, ip);
     } else if (bind != NULL) {
@@ -271,15 +280,16 @@ bool expose_apply(const char *bind, const char *advertise)
 {
     json_auto_t *report = service_read();
     auto_free char *added = NULL, *removed = NULL;
+    char ip[INET6_ADDRSTRLEN] = "";
     size_t added_len, removed_len;
     if (report == NULL)
         return false;
     const struct opening opening = {report, memory_own(open_memstream(&added, &added_len)),
                                     memory_own(open_memstream(&removed, &removed_len))};
     fputc(' ', opening.removed);
-    bool is_planned = opening_plan(&opening, bind, advertise);
+    bool is_planned = opening_plan(&opening, bind, advertise, ip);
     bool lacks_access = service_line(report, "access") == NULL;
-    bool protects_reads = lacks_access && expose_is_public(advertise);
+    bool protects_reads = lacks_access && expose_is_public(ip, advertise);
     if (protects_reads || (lacks_access && ftell(opening.added) > 0))
         fprintf(opening.added, "access = %s\n", protects_reads ? "all" : "write");
     fclose(opening.added);
@@ -291,6 +301,6 @@ bool expose_apply(const char *bind, const char *advertise)
     if (protects_reads && result != SERVICE_UNCHANGED)
         output_say(SERVICE_CONFIG " now has `access = all`, because %s may be reachable from the "
                                   "internet; clients need a token even to read",
-                   advertise);
+                   advertise_is_public(advertise) ? advertise : ip);
     return result == SERVICE_RUNS;
 }

@@ -153,6 +153,59 @@ def test_a_public_address_is_refused_until_raised_access_is_in_effect(host):
     assert http_status(host, "10.0.0.1") == "401"
 
 
+def add_public_addresses(host):
+    """The interface `wan` has the default route, and leads to no other machine."""
+    host.sh("ip link add wan type bridge; ip link set wan up;"
+            "ip address add 198.51.100.7/24 dev wan; ip address add 2001:db8::7/64 dev wan nodad;"
+            "ip route add default via 198.51.100.254")  # fmt: skip
+
+
+# With a private --advertise that is not its own, the command chooses the default route's address.
+OPEN_PUBLIC_HTTP = ["--bind 198.51.100.7", "--bind wan", "--bind 0.0.0.0", "--bind ::",
+                    "--bind 2001:db8::7", "--advertise 10.0.0.9"]  # fmt: skip
+
+
+@pytest.mark.parametrize("options", OPEN_PUBLIC_HTTP)
+def test_a_public_http_address_requires_tokens_for_reading(host, options):
+    add_public_addresses(host)
+    invite(host, f"{options} 2>said")
+    assert http_status(host, "[2001:db8::7]" if "::" in options else "198.51.100.7") == "401"
+    assert "`access = all`" in host.sh("cat said")
+    before = files(host), host.service("MainPID")
+    invite(host, options)
+    assert (files(host), host.service("MainPID")) == before
+
+
+def test_an_invited_machine_opens_no_public_address_for_anonymous_reads(hosts):
+    first, second, _ = hosts
+    add_public_addresses(second)
+    second.sh(invite(first, "--bind 10.0.0.1"))
+    before = files(second), second.service("MainPID")
+    for options in OPEN_PUBLIC_HTTP:
+        assert "`access = all`" in second.sh(f"aurora invite {options}", status=3)
+        assert (files(second), second.service("MainPID")) == before, options
+    invite(second, "--bind 10.0.0.2")
+    assert http_status(first, "10.0.0.2") == "200" and http_status(second, "198.51.100.7") == "000"
+
+
+def test_a_wildcard_is_public_only_if_it_covers_a_public_address(host):
+    host.ip("address", "add", "2001:db8::7/64", "dev", "lan", "nodad")
+    invite(host, "--bind 0.0.0.0")
+    assert http_status(host, "10.0.0.1") == "200" and http_status(host, "[2001:db8::7]") == "000"
+    host.sh("aurora invite --bind ::", status=3)
+    host.sh("ip address del 2001:db8::7/64 dev lan; ip address add 198.51.100.7/24 dev lan")
+    host.sh("aurora invite --bind ::", status=3)
+
+
+def test_a_public_http_address_set_by_hand_keeps_anonymous_reads(host):
+    add_public_addresses(host)
+    configure(host, "bind = 0.0.0.0\nhttp = 127.0.0.1, 198.51.100.7\naccess = write\n")
+    host.sh("systemctl restart aurora")
+    assert urls(host) == ["http://198.51.100.7:4780"] and http_status(host, "198.51.100.7") == "200"
+    configure(host, "access = all\n")
+    assert "systemctl restart" in host.sh("aurora invite --bind 198.51.100.7", status=3)
+
+
 def test_invitations_carry_every_address_with_the_named_one_first(host):
     host.ip("address", "add", "100.64.0.1/24", "dev", "lan")
     host.ip("address", "add", "fd00::1/64", "dev", "lan", "nodad")
