@@ -5,6 +5,7 @@
 #include "base/fnv.h"
 #include "base/mem.h"
 #include "crypto/hash.h"
+#include "gossip/wire/health_data.h"
 
 static uint64_t address_hash(const struct address_reuse *reuse, const struct addr *addr)
 {
@@ -97,7 +98,8 @@ void address_reuse_on_arrival(struct checked_address *address, const struct reco
                               int64_t at_ms)
 {
     kind_add(address, (struct peer_kind){kind_hash(record), arrival_id_hash(address, record), at_ms,
-                                         at_ms, NOT_YET, record->peer.placement.listener});
+                                         at_ms, NOT_YET, record->peer.placement.listener,
+                                         health_data_is_static(record)});
 }
 
 bool address_reuse_on_departure(struct checked_address *address, const struct record *record,
@@ -137,12 +139,12 @@ int64_t address_reuse_vacated_ms(const struct checked_address *address, int64_t 
 }
 
 bool address_reuse_detect(struct checked_address *address, const struct record *record,
-                          int64_t since_ms)
+                          int64_t since_ms, bool has_stopped)
 {
     struct peer_kind *own = kind_find(address, kind_hash(record));
     uint32_t listener = record->peer.placement.listener;
     bool is_reused = false;
-    if (own != NULL && own->last_ms > since_ms) {
+    if (own != NULL && own->last_ms > since_ms && (has_stopped || !own->is_static)) {
         /* systemd may keep a socket for the next start, so a lost connection outweighs it. */
         if (own->last_id != arrival_id_hash(address, record) &&
             (listener == 0 || own->listener != listener || record->peer.placement.is_connected))
@@ -150,7 +152,7 @@ bool address_reuse_detect(struct checked_address *address, const struct record *
         since_ms = own->last_ms; /* a peer is not its own successor */
     }
     for (struct peer_kind *it = address->kinds; it < address->kinds + ADDRESS_KINDS_MAX; it++)
-        is_reused |=
-            it->hash != 0 && it->first_ms > since_ms && (listener == 0 || it->listener != listener);
+        is_reused |= it->hash != 0 && it->first_ms > since_ms &&
+                     (listener == 0 || it->listener != listener) && (has_stopped || !it->is_static);
     return is_reused;
 }

@@ -26,6 +26,7 @@ struct checked_address {
         int64_t first_ms, last_ms; /* when its first and its latest peer arrived */
         int64_t gone_ms;           /* when its latest peer was removed, or NOT_YET */
         uint32_t listener;         /* the socket of its latest peer, or 0 */
+        bool is_static;            /* its latest peer is a static service */
     } kinds[ADDRESS_KINDS_MAX];
     size_t next_kind;
 };
@@ -51,5 +52,8 @@ void address_reuse_on_replacement(struct checked_address *, const struct record 
  * NOT_YET while one is listed, or its socket is still the one that responds. */
 int64_t address_reuse_vacated_ms(const struct checked_address *, int64_t since_ms,
                                  uint32_t listener);
-/* Returns true if a possible successor of this peer has arrived after `since_ms`. */
-bool address_reuse_detect(struct checked_address *, const struct record *, int64_t since_ms);
+/* Returns true if a possible successor of this peer has arrived after `since_ms`. A static service
+ * counts only if the peer's server `has_stopped`: it arrives when its node restarts with a new
+ * configuration, which interrupts the checks of servers that keep running. */
+bool address_reuse_detect(struct checked_address *, const struct record *, int64_t since_ms,
+                          bool has_stopped);

@@ -51,6 +51,7 @@ struct check {
     uint8_t failures, successes; /* consecutive results, up to HEALTH_THRESHOLD_MAX */
     uint8_t repeats;             /* early runs since the last pass */
     bool awaits_client;          /* the peer's supervisor would be heard if it were alive */
+    bool has_stopped;            /* the server itself has caused the doubt about its identity */
     bool may_renew;              /* a pass renews the lease */
     bool is_rejected;            /* the last run got a status of 3xx or 4xx */
     uint32_t failed_trials;

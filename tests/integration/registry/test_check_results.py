@@ -248,6 +248,54 @@ def test_static_successor_does_not_revive_a_dead_peer(cluster, serve):
     wait_for(node, "dead", health="unhealthy", replaced=True)
 
 
+def restart_with_static_service(node, port, archetype):
+    node.options += ["--service", f"{archetype} 127.0.0.1:{port} id=static path=/ interval=1"]
+    node.start()
+    wait_for(node, "static", health="healthy")
+
+
+@pytest.mark.parametrize("archetype", ["web", "orders"])
+def test_static_service_does_not_replace_a_peer_whose_server_kept_running(node, serve, archetype):
+    server, check = serve(), {"path": "/", "interval_seconds": 1, "host": "running"}
+    register(node, "running", server.port, check, permanent=True)
+    wait_for(node, "running", health="healthy")
+    assert node.stop() == 0
+    restart_with_static_service(node, server.port, archetype)
+    server.hosts.clear()
+    wait_until(lambda: server.hosts.count("running") >= 2, 10, "a check has been judged")
+    assert record(node, "running")["health"] == "healthy"
+
+
+def test_static_service_replaces_a_peer_whose_server_changed_unobserved(node, serve):
+    server = serve()
+    register(node, "dead", server.port, {"path": "/", "interval_seconds": 1})
+    wait_for(node, "dead", health="healthy")
+    assert node.stop() == 0
+    server.close()
+    restart_with_static_service(node, serve(server.port).port, "orders")
+    wait_for(node, "dead", health="unhealthy", replaced=True)
+
+
+def test_static_service_replaces_a_peer_whose_port_closed_below_its_threshold(node, serve):
+    server = serve()
+    register(node, "dead", server.port, {"path": "/", "failure_threshold": 100})
+    wait_for(node, "dead", health="healthy")
+    assert node.stop() == 0
+    server.close()
+    node.options += ["--service", f"orders 127.0.0.1:{server.port} id=static path=/"]
+    node.start()
+    wait_for(node, "dead", replaced=True)
+
+
+def test_static_service_replaces_a_peer_that_was_down_and_has_no_known_socket(node, serve):
+    port = harness.free_port()
+    register(node, "dead", port, {"path": "/", "interval_seconds": 1})
+    wait_for(node, "dead", health="unhealthy")
+    assert node.stop() == 0
+    restart_with_static_service(node, serve(port).port, "orders")
+    wait_for(node, "dead", health="unhealthy", replaced=True)
+
+
 def test_hung_checks_neither_delay_nor_expire_other_peers(cluster, serve, silent_port):
     node, server = cluster.add("n0").wait_converged(), serve()
     register(node, "old", server.port, {"path": "/", "interval_seconds": 1})
