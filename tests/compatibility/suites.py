@@ -91,6 +91,10 @@ ADAPTATIONS = [
     # The lab waits for its relays in a list, but visitors get them only from /v1/ice.
     ("networks/network_lab.py", 'f"X-Api-Key: {self.token}", "-H", "X-Real-IP: 198.51.100.1"',
      '"X-Api-Key: " + server.aurora("token", "new", "--can=read")'),
+    # An upgrade step asks for this. Without it, the test fails only if it reads while one of two
+    # instances is still an orphan, and an entry of exceptions.txt needs a test that always fails.
+    ("packaging/test_docker_engine.py", 'peers = fetch(last, f"{NODE}/discover")',
+     'peers = fetch(last, f"{NODE}/discover?health=any")'),
     # The tree has no objects, so the manual pages would make it compile everything.
     ("packaging/test_systemd.py", '"-o", "all", "install"',
      '*"-o all -o build/aurora -o build/aurora-node -o build/aurora-sim install".split()'),
