@@ -163,11 +163,12 @@ static bool advertise_is_public(const char *advertise)
     return if_nametoindex(host) == 0 || own_ip_interface_is_public(host);
 }
 
+/* A wildcard always counts, because it also covers the addresses that the machine gets later. */
 bool expose_is_public(const char *bind, const char *advertise)
 {
     char ip[INET6_ADDRSTRLEN];
-    return advertise_is_public(advertise) ||
-           (bind != NULL && own_ip_parse(bind, ip) && own_ip_covers_public(ip));
+    return advertise_is_public(advertise) || (bind != NULL && own_ip_parse(bind, ip) &&
+                                              (own_ip_is_wildcard(ip) || own_ip_is_public(ip)));
 }
 
 /* With `access = write`, anyone who reaches the HTTP port can list all peers. Raising that setting

@@ -94,24 +94,6 @@ bool own_ip_interface_is_public(const char *name)
     return has_public || !has_address;
 }
 
-bool own_ip_covers_public(const char *ip)
-{
-    struct ifaddrs *all;
-    char own[INET6_ADDRSTRLEN];
-    bool has_public = false;
-    if (!own_ip_is_wildcard(ip))
-        return own_ip_is_public(ip);
-    if (getifaddrs(&all) != 0)
-        return true;
-    /* As for aurora-node, "[::]" includes IPv4. */
-    for (const struct ifaddrs *at = all; at != NULL && !has_public; at = at->ifa_next)
-        has_public = (own_ip_matches(at, AF_INET, NULL, own) ||
-                      (own_ip_is_v6(ip) && own_ip_matches(at, AF_INET6, NULL, own))) &&
-                     own_ip_is_public(own);
-    freeifaddrs(all);
-    return has_public;
-}
-
 static bool own_ip_find(int family, const char *wanted)
 {
     struct ifaddrs *all;

@@ -20,8 +20,6 @@ bool own_ip_is_loopback(const char *ip);
 bool own_ip_is_wildcard(const char *ip);
 /* Returns true unless the address is private, shared (CGNAT), link-local or loopback. */
 bool own_ip_is_public(const char *ip);
-/* Returns true if a socket that is bound to `ip`, which may be a wildcard, has a public address. */
-bool own_ip_covers_public(const char *ip);
 /* Returns true if an interface has this address now. */
 bool own_ip_exists(const char *ip);
 /* Finds the address of the default route for IPv6 or IPv4. Returns false if there is none. */

@@ -188,13 +188,10 @@ def test_an_invited_machine_opens_no_public_address_for_anonymous_reads(hosts):
     assert http_status(first, "10.0.0.2") == "200" and http_status(second, "198.51.100.7") == "000"
 
 
-def test_a_wildcard_is_public_only_if_it_covers_a_public_address(host):
-    host.ip("address", "add", "2001:db8::7/64", "dev", "lan", "nodad")
+def test_a_wildcard_protects_a_public_address_that_comes_later(host):
     invite(host, "--bind 0.0.0.0")
-    assert http_status(host, "10.0.0.1") == "200" and http_status(host, "[2001:db8::7]") == "000"
-    host.sh("aurora invite --bind ::", status=3)
-    host.sh("ip address del 2001:db8::7/64 dev lan; ip address add 198.51.100.7/24 dev lan")
-    host.sh("aurora invite --bind ::", status=3)
+    add_public_addresses(host)
+    assert http_status(host, "198.51.100.7") == "401"
 
 
 def test_a_public_http_address_set_by_hand_keeps_anonymous_reads(host):
@@ -214,8 +211,8 @@ def test_invitations_carry_every_address_with_the_named_one_first(host):
     assert http_status(host, "100.64.0.1") == "000"
     assert urls(host, "--bind 100.64.0.1") == [vpn, lan]
     assert urls(host, "--bind FD00::1") == [v6, lan, vpn]
-    assert sorted(urls(host, "--bind 0.0.0.0")) == [lan, vpn, v6]
     configure(host, "access = all\n")
+    assert sorted(urls(host, "--bind 0.0.0.0")) == [lan, vpn, v6]
     assert urls(host, "--advertise 198.51.100.1")[0] == "http://198.51.100.1:4780"
     (host.folder / "etc/hosts").write_text("198.51.100.2 home.example.net\n")
     found = urls(host, "--advertise home.example.net:5000")
