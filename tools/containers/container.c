@@ -46,6 +46,7 @@ void container_free(struct container_list *list, struct container *container)
 {
     TAILQ_REMOVE(list, container, link);
     json_decref(container->warnings);
+    json_decref(container->middlewares);
     free(container->name);
     free(container->fault);
     report_free(&container->report);
@@ -272,27 +273,28 @@ static char *container_encode(struct container *container, json_t *body)
     return memory_own(json_dumps(body, JSON_COMPACT | JSON_SORT_KEYS));
 }
 
-static json_t *container_describe(const json_t *inspection, const struct container_facts *facts,
-                                  json_t *warnings)
+static json_t *container_describe(const struct container *container, const json_t *inspection,
+                                  const struct container_facts *facts, json_t *warnings)
 {
     json_t *body =
         labels_registration(inspection, facts->owner, facts->host, &facts->addresses, warnings);
-    json_auto_t *middlewares = project_middlewares(inspection, facts->project);
 
-    if (body != NULL && middlewares != NULL)
-        json_object_set(json_object_get(body, "metadata"), "compose_middlewares", middlewares);
+    if (body != NULL && container->middlewares != NULL)
+        json_object_set(json_object_get(body, "metadata"), PROJECT_MIDDLEWARES,
+                        container->middlewares);
     return body;
 }
 
 /* Returns the registration that the container would have if the engine reported this health. */
-static json_t *container_body_with_health(const struct container_facts *facts, const char *health,
+static json_t *container_body_with_health(const struct container *container,
+                                          const struct container_facts *facts, const char *health,
                                           json_t *warnings)
 {
     json_auto_t *inspection = memory_own(json_deep_copy(facts->inspection));
 
     json_object_set_new(labels_member(inspection, "State", "Health"), "Status",
                         json_string(health));
-    return container_describe(inspection, facts, warnings);
+    return container_describe(container, inspection, facts, warnings);
 }
 
 /* Returns true if the container's peer was registered during this run, with this health. */
@@ -300,7 +302,7 @@ static bool container_is_listed_as(const struct container *container,
                                    const struct container_facts *facts, const char *health)
 {
     json_auto_t *warnings = json_array();
-    json_auto_t *body = container_body_with_health(facts, health, warnings);
+    json_auto_t *body = container_body_with_health(container, facts, health, warnings);
     char revision[CONTAINER_REVISION_BYTES];
 
     if (body == NULL)
@@ -327,14 +329,16 @@ static json_t *container_body(struct container *container, const struct containe
              container_is_listed_as(container, facts, results[i])))
             run->health = results[i];
     if (is_starting && run->health != NULL)
-        return container_body_with_health(facts, run->health, warnings);
-    return container_describe(facts->inspection, facts, warnings);
+        return container_body_with_health(container, facts, run->health, warnings);
+    return container_describe(container, facts->inspection, facts, warnings);
 }
 
 json_t *container_on_inspection(struct container *container, const struct container_facts *facts)
 {
     json_t *warnings = json_array();
+    json_auto_t *middlewares = project_middlewares(facts->inspection, facts->project);
 
+    (void)project_merge_middlewares(&container->middlewares, middlewares);
     container_read_run(container, facts, warnings);
     if (facts->inspection != NULL)
         container_text_set(&container->name, labels_container_name(facts->inspection));

@@ -46,6 +46,7 @@ struct container {
     bool uses_project;    /* its peer depends on the middlewares of its Compose project */
     bool is_in_list;      /* the engine's last list had it */
     uint64_t fingerprint; /* of its entry in that list */
+    json_t *middlewares;  /* those that it has ever taken from its project, or NULL */
     json_t *warnings;     /* what has been printed about its labels */
     bool is_logged_as_local;
     char *fault; /* what has been printed about a failed request */

@@ -9,6 +9,7 @@
 #include "gossip/base/limits.h"
 #include "tools/client/memory.h"
 #include "tools/containers/labels.h"
+#include "tools/containers/project.h"
 
 #define TEXT_BYTES (6 * PEER_ID_MAX_BYTES + 3) /* a peer ID in which every byte is escaped */
 
@@ -112,8 +113,8 @@ static void listing_apply_peer(struct container_list *list, struct span peer, bo
     static const char *const keys[] = {"peer_id", "health",  "metadata", "address",
                                        "port",    "visitor", NULL};
     static const char *const metadata_keys[] = {"container_id", "revision", LABELS_DYNAMIC_PORT,
-                                                NULL};
-    struct span fields[PEER_FIELDS] = {{0}}, metadata[3] = {{0}};
+                                                PROJECT_MIDDLEWARES, NULL};
+    struct span fields[PEER_FIELDS] = {{0}}, metadata[4] = {{0}};
     char id_room[TEXT_BYTES], room[TEXT_BYTES];
     uint64_t port;
 
@@ -133,7 +134,12 @@ static void listing_apply_peer(struct container_list *list, struct span peer, bo
             memory_own(strdup(listing_text(fields[PEER_FIELD_ADDRESS], room)));
         container->probe_port = (uint16_t)port;
     }
-    container->needs_inspection |= !is_wanted;
+    /* After a restart of this command, only the peer shows a login that has been removed. */
+    json_auto_t *middlewares =
+        metadata[3].len > 0 ? json_loadb((const char *)metadata[3].data, metadata[3].len, 0, NULL)
+                            : NULL;
+    container->needs_inspection |=
+        project_merge_middlewares(&container->middlewares, middlewares) || !is_wanted;
     container->needs_heartbeat =
         is_heartbeat_due && strcmp(listing_text(fields[PEER_FIELD_HEALTH], room), "healthy") != 0;
 }

@@ -126,3 +126,26 @@ json_t *project_middlewares(const json_t *container, const json_t *list)
     }
     return json_array_size(found) > 0 ? json_incref(found) : NULL;
 }
+
+static bool project_lists(const json_t *names, const json_t *name)
+{
+    for (size_t i = 0; i < json_array_size(names); i++)
+        if (json_equal(json_array_get(names, i), name))
+            return true;
+    return false;
+}
+
+bool project_merge_middlewares(json_t **kept, const json_t *names)
+{
+    size_t i, before = json_array_size(*kept);
+    json_t *name;
+
+    json_array_foreach(names, i, name) {
+        if (!json_is_string(name) || project_lists(*kept, name))
+            continue;
+        if (*kept == NULL)
+            *kept = memory_own(json_array());
+        json_array_append(*kept, name);
+    }
+    return json_array_size(*kept) > before;
+}

@@ -41,7 +41,7 @@ def wait_login(node: Node, containers: str, login: str) -> None:
                TIMEOUT_S, f"the login {login}")  # fmt: skip
 
 
-def test_stopped_login_is_replaced_only_once_it_is_removed(node: Node, engine: MockEngine) -> None:
+def test_stopped_login_is_not_replaced(node: Node, engine: MockEngine) -> None:
     login = run(engine, "p-login", {AUTH: "ada"})
     run(engine, "p-web", SITE)
     run(engine, "q-login", {AUTH: "guest"})
@@ -50,9 +50,26 @@ def test_stopped_login_is_replaced_only_once_it_is_removed(node: Node, engine: M
     wait_login(node, "p-web q-login", "403")
     engine.start(login)
     wait_login(node, "p-login p-web q-login", "ada")
-    engine.stop(login)
-    engine.remove(login)
-    wait_login(node, "p-web q-login", "guest")
+
+
+def test_removed_login_is_replaced_only_for_a_new_container(node: Node) -> None:
+    """`docker compose down` may remove the login long before the site stops."""
+    with mock_engine() as engine:
+        login, web = run(engine, "p-login", {AUTH: "ada"}), run(engine, "p-web", SITE)
+        run(engine, "q-login", {AUTH: "guest"})
+        with contextlib.closing(Command(node, engine)):
+            wait_login(node, "p-login p-web q-login", "ada")
+            engine.stop(login)
+            engine.remove(login)
+            run(engine, "r-first", {})
+            wait_login(node, "p-web q-login r-first", "403")
+        with contextlib.closing(Command(node, engine)):
+            run(engine, "r-second", {})
+            wait_login(node, "p-web q-login r-first r-second", "403")
+            engine.stop(web)
+            engine.remove(web)
+            run(engine, "p-web", SITE)
+            wait_login(node, "p-web q-login r-first r-second", "guest")
 
 
 def test_login_that_was_never_listed_is_not_replaced(node: Node, engine: MockEngine) -> None:
