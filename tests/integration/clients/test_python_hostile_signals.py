@@ -157,7 +157,7 @@ async def test_exception_ends_only_its_call(node, monkeypatch):
         with monkeypatch.context() as patch:
             patch.setattr(calls, "normalize", lambda _: 1 / 0)
             await deliver(worker, {"session": "s"})
-        await until(lambda: "end" in worker.sent[-1])
+        await until(lambda: worker.sent and "end" in worker.sent[-1])
         assert worker.sent[-1]["end"].startswith("negotiation failed: ZeroDivisionError")
         worker.change = lambda signal: signal
         assert (await (await honest.connect(worker.peer_id)).request(1)).data == 1
@@ -213,7 +213,7 @@ async def test_candidates_are_bounded_for_each_type(node):
                          (text(1, "relay"), "0")):  # fmt: skip
             await deliver(worker, {"session": "s", "candidate": {"candidate": one, "sdpMid": mid}})
         remote = call._connection.sctp.transport.transport.getRemoteCandidates
-        await until(lambda: remote()[-1].type == "relay")
+        await until(lambda: remote() and remote()[-1].type == "relay")
         assert [one.type for one in remote()] == ["host"] * candidates.PER_TYPE_MAX + ["relay"]
 
 
