@@ -30,6 +30,7 @@ from rtc_peers import TIMEOUT_S, Runtime
 pytestmark = pytest.mark.extended("needs root and browsers", minutes=2)
 
 PIECE_BYTES = 4 << 20
+WRITE_STEP_BYTES = 32 * PIECE_BYTES
 LARGE_TIMEOUT_S = 1800
 FILE_NAME = "big <b>.bin"
 FACTOR = 2654435761  # odd, so no two words of a file are equal
@@ -138,14 +139,17 @@ class Visitor:
         self.run(f"{element}.click();")
 
     def create_file(self, size: int) -> None:
-        self.run(f"""
-            const handle = await root.getFileHandle('{FILE_NAME}', {{ create: true }});
-            const writer = await handle.createWritable(), words = new Uint32Array(1 << 20);
-            for (let start = 0; start < {size}; start += words.byteLength) {{
-              for (let i = 0; i < words.length; i++) words[i] = Math.imul(start / 4 + i, {FACTOR});
-              await writer.write(new Uint8Array(words.buffer).subarray(0, {size} - start));
-            }}
-            await writer.close();""")
+        """Writes in steps, because each script has a time limit."""
+        self.run(f"""const handle = await root.getFileHandle('{FILE_NAME}', {{ create: true }});
+            window.writer = await handle.createWritable();""")
+        for first in range(0, size, WRITE_STEP_BYTES):
+            end = min(first + WRITE_STEP_BYTES, size)
+            self.run(f"""const words = new Uint32Array(1 << 20);
+              for (let at = {first}; at < {end}; at += words.byteLength) {{
+                for (let i = 0; i < words.length; i++) words[i] = Math.imul(at / 4 + i, {FACTOR});
+                await writer.write(new Uint8Array(words.buffer).subarray(0, {end} - at));
+              }}""")
+        self.run("await writer.close();")
 
     def choose_file(self, timeout_s: float = TIMEOUT_S) -> None:
         self.run(f"""
@@ -266,8 +270,9 @@ def visit(visitor_named: Callable[[str], Visitor]) -> Iterator[Visit]:
         return visitors
 
     yield open_pages
-    for visitor in visitors:
-        visitor.close_page()
+    with contextlib.ExitStack() as cleanup:  # a page that stayed open would fail the next test
+        for visitor in visitors:
+            cleanup.callback(visitor.close_page)
 
 
 @contextlib.contextmanager
