@@ -45,9 +45,9 @@ def compose_file(host: Host, image: str = "web", rule: str = RULE, drains: bool 
     return text if drains else re.sub(r".*stop_signal.*\n", "", text)
 
 
-def request(name: str = "shop.example.com") -> tuple[int, str]:
+def request(name: str = "shop.example.com", timeout_s: float = 5) -> tuple[int, str]:
     """Sends a request to the Traefik of this thread's network. The status is 0 after an error."""
-    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", PORT, timeout=5)) as link:
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", PORT, timeout_s)) as link:
         try:
             link.request("GET", "/", headers={"Host": name})
             response = link.getresponse()
@@ -57,21 +57,27 @@ def request(name: str = "shop.example.com") -> tuple[int, str]:
 
 
 class Load(threading.Thread):
-    """Requests through a host's Traefik, without retries, for as long as a `with` block lasts."""
+    """Requests through a host's Traefik, without retries, for as long as a `with` block lasts.
 
-    def __init__(self, host: Host):
+    Busybox's listen queue holds nine connections, and a busy machine would fill it. So only a few
+    requests run at once, and each waits longer than Traefik, which reports a lost container.
+    Without the drain (`may_hang`), requests do get lost, and must not delay the others."""
+
+    def __init__(self, host: Host, may_hang: bool = False):
         super().__init__(daemon=True)
         self.host, self.done = host, threading.Event()
+        self.thread_count, self.timeout_s = (200, 5) if may_hang else (6, TIMEOUT_S)
         self.results: list[tuple[float, int, str]] = []  # time, status, the container's short ID
 
     def run(self) -> None:
-        """A request that hangs delays no other. The pool's threads inherit this one's network."""
-        with self.host.network(), concurrent.futures.ThreadPoolExecutor(200) as pool:
+        """The pool's threads inherit this one's network."""
+        with self.host.network(), concurrent.futures.ThreadPoolExecutor(self.thread_count) as pool:
             while not self.done.wait(REQUEST_EVERY_S):
                 pool.submit(self.send)
+            pool.shutdown(cancel_futures=True)
 
     def send(self) -> None:
-        status, body = request()
+        status, body = request(timeout_s=self.timeout_s)
         self.results.append((time.time(), status, body))
 
     def __enter__(self) -> "Load":
@@ -255,7 +261,7 @@ def undrained_rounds(site: Site, rounds: int) -> tuple[list[Load], list[list[flo
     site.reset((1, 0), drains=False)
     site.wait_routed(site.h1)
     delays = []
-    with Load(site.h2) as ours, Load(site.h1) as theirs:
+    with Load(site.h2, may_hang=True) as ours, Load(site.h1, may_hang=True) as theirs:
         for _ in range(rounds):
             delays.append(seconds_to_traffic(site, [ours, theirs], 2))
             site.deploy(site.h1, 1, drains=False)

@@ -156,7 +156,7 @@ def test_without_the_drain_a_stop_is_no_loss_and_the_route_stays(site: Site) -> 
     label, only the engine's reports move the traffic. `bench-containers` counts failed requests."""
     changes = {"drains": False, "label": "aurora.check-failures: 100"}
     site.reset((1, 0), **changes)
-    with Load(site.h2) as load:
+    with Load(site.h2, may_hang=True) as load:
         for count in 2, 1, 2, 1:
             site.deploy(site.h1, count, **changes)
             load.wait_served_by(site.running())
