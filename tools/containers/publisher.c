@@ -70,6 +70,10 @@ static bool publisher_call(struct publisher *publisher, const char *method, cons
         if (said->code == CURLE_OK && said->http != 503)
             return true;
     }
+    /* An isolated node returns 503 for a peer that it lacks. That concerns only one container,
+     * whose removal must not postpone all other requests. The next comparison settles it. */
+    if (said->http == 503 && strcmp(method, "DELETE") == 0)
+        return true;
     publisher_back_off(publisher);
     /* Without curl's own text, whose milliseconds would make each failure look like a new one. */
     (void)notice_raise(&publisher->fault,

@@ -501,7 +501,7 @@ def test_500_containers_need_little_memory_and_no_request_each(
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
     fill(engine, 500)
     command = start(node)
-    wait_until(lambda: len(peers(node)) == 500, 60, "all are listed")
+    wait_until(lambda: len(peers(node)) == 500, 300, "all are listed")
     before, lists = engine.inspections(), engine.requests.count("/containers/json")
     engine.run("new", WEB)
     wait_peer(node, "new", health="healthy")

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Containers keep their traffic when the host's address comes late, and through live-restore."""
+"""Containers keep their traffic when the host's address comes late, when their node has lost a
+peer, and through live-restore."""
 
 import contextlib
+import shutil
 import socket
 from typing import Iterator
 
@@ -94,3 +96,62 @@ def test_a_container_passes_once_its_address_has_come_up(
         engine.run("marker", WEB)
         command.wait_line("n0-marker is registered")
         assert len(command.lines("n0-one is registered")) == (1 if command_restarts else 2)
+
+
+@pytest.fixture(name="isolated")
+def isolated_node(request: pytest.FixtureRequest, cluster: Cluster) -> Node:
+    """Has no route to the other member. Its data is also in the folder `saved`."""
+    request.getfixturevalue("own_network")
+    node = cluster.add("n0")
+    other = cluster.add("n1", ["--bind", "127.0.0.3:0"])
+    cluster.wait_all_alive()
+    other.kill()
+    run("ip", "route", "add", "throw", "127.0.0.3", "table", "local")
+    node.stop()
+    shutil.copytree(node.data, node.folder / "saved")
+    return node.start()
+
+
+@contextlib.contextmanager
+def power_cut(node: Node, command: Command) -> Iterator[None]:
+    """The node loses all registrations since its start, and cannot tell whether a peer exists."""
+    node.kill()
+    shutil.rmtree(node.data)
+    shutil.copytree(node.folder / "saved", node.data)
+    yield
+    command.wait_line("cannot use the node", "is not running")
+    node.start()
+    wait_until(lambda: node.get("/discover").ok, TIMEOUT_S, "it has started")
+    assert node.session.delete(node.url("/v1/peers/unknown"), timeout=20).status_code == 503
+
+
+@pytest.mark.extended("needs root")
+def test_a_peer_that_an_isolated_node_has_lost_does_not_block_others(
+    isolated: Node, engine: MockEngine
+) -> None:
+    lost = engine.run("lost", WEB)
+    with running(isolated, engine) as command:
+        command.wait_line("n0-lost is registered")
+        with power_cut(isolated, command):
+            engine.stop(lost)
+            engine.run("later", WEB)
+        wait_health(isolated, later="healthy")
+
+
+@pytest.mark.extended("needs root")
+def test_a_report_that_an_isolated_node_has_lost_does_not_block_others(
+    isolated: Node, engine: MockEngine
+) -> None:
+    looping = engine.run("looping", WEB)
+    with running(isolated, engine) as command:
+        for runs in range(1, 4):
+            wait_until(lambda: len(command.lines("n0-looping is registered")) == runs, TIMEOUT_S,
+                       "its run is registered")  # fmt: skip
+            if runs < 3:
+                engine.exit_and_restart(looping, 0)
+        wait_until(lambda: isolated.metric("aurora_containers_restarting"), TIMEOUT_S, "a report")
+        with power_cut(isolated, command):
+            engine.stop(looping)
+            engine.remove(looping)
+            engine.run("later", WEB)
+        wait_health(isolated, later="healthy")
