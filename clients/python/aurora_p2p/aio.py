@@ -21,7 +21,7 @@ from .base.at_call import copies
 from .base.encoding import Snapshot
 from .base.errors import AuroraArgumentError, AuroraError, AuroraRefused, AuroraStopped, log
 from .base.handlers import GeneratorRefused, check_handler, complete_async
-from .base.loop import aside, awaited, closed_on_error, like, part_of
+from .base.loop import aside, awaited, closed_on_error, is_task_cancelled, like, part_of
 from .base.loop_watch import LoopWatch
 from .base.weak import weakly
 from .call.admission import Admission, Admit
@@ -407,7 +407,7 @@ class AsyncAuroraP2PClient(Hearer):
         before, released = self._busy.get(subject), asyncio.Event()
         self._busy[subject] = released
         task = asyncio.ensure_future(_called(before, released, callback, arguments, guard))
-        task.add_done_callback(lambda _: released.set())
+        task.add_done_callback(functools.partial(_release, released))
 
     def messages(self) -> AsyncMessageLoop:
         """`async for sender, data in client.messages()`: see AuroraP2PClient.messages()."""
@@ -499,6 +499,15 @@ def _subject_of(event: str, arguments: tuple[Any, ...]) -> Hashable:
         return event
     first = arguments[1]["peer_id"] if event == "on_data_received" else arguments[0]
     return first.peer_id if isinstance(first, PeerInfo) else cast(Hashable, first)
+
+
+def _release(released: asyncio.Event, task: asyncio.Task[None]) -> None:
+    """Lets the subject's next callback run. A task that is cancelled, as at an exit, leaves its
+    message in the mailbox, so the next one waits as it would for a running callback."""
+    if task.cancelled() and is_task_cancelled(task):
+        task.get_loop().call_later(BUSY_S, released.set)
+    else:
+        released.set()
 
 
 async def _called(

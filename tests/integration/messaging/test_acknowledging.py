@@ -92,6 +92,57 @@ def test_loop_that_ends_leaves_the_rest_queued(node, kind, style, trap, rest):
     assert read(node) == rest
 
 
+CANCELLED = """
+import asyncio, sys
+from aurora_p2p import AsyncAuroraP2PClient, aio
+
+aio.BUSY_S = 600  # so that a busy machine cannot outlast it
+
+async def main():
+    started, awaited = asyncio.Queue(), asyncio.get_running_loop().create_future()
+
+    async def handle(_, data):
+        started.put_nowait(asyncio.current_task())
+        if data == 1:
+            await awaited
+
+    async with AsyncAuroraP2PClient(sys.argv[1], "kai", port=0) as client:
+        client.on("message", handle)
+        task = await started.get()
+        {}.cancel()
+        await asyncio.wait([task])
+        print("cancelled", flush=True)
+        await asyncio.to_thread(sys.stdin.read)
+
+asyncio.run(main())
+"""
+
+
+@pytest.mark.skipif(sys.version_info < (3, 11), reason="needs Task.cancelling()")
+def test_callback_that_is_cancelled_at_an_exit_has_not_failed(node):
+    """asyncio.run() cancels all tasks. A rejection would delay the message by up to 5 minutes.
+    The sender's next message, which arrives while the client closes, must not overtake it."""
+    queue(node, 1)
+    with Program(sys.executable, "-c", CANCELLED.format("task"), f"http://{node.http}",
+                 env=peer_environment(), stderr=None) as kai:  # fmt: skip
+        kai.says("cancelled")
+        later = [node.post(f"/v1/peers/kai/messages?from={sender}", 2).json()["message"]
+                 for sender in ("mia", "other")]  # fmt: skip
+        wait_read(node, later[1:])
+        assert kai.ends() == 0
+    assert node.metric("aurora_message_retries_total") == 0
+    assert read(node) == [1, 2]
+
+
+def test_callback_that_awaits_something_cancelled_has_failed(node):
+    ids = queue(node, 1, 2)
+    with Program(sys.executable, "-c", CANCELLED.format("awaited"), f"http://{node.http}",
+                 env=peer_environment(), stderr=None) as kai:  # fmt: skip
+        wait_read(node, ids[1:])
+        wait_until(lambda: node.metric("aurora_message_retries_total"), 20, "it is rejected")
+        assert kai.ends() == 0
+
+
 PYTHON = """
 import asyncio, atexit, signal, sys
 from aurora_p2p import AsyncAuroraP2PClient, AuroraP2PClient

@@ -14,6 +14,7 @@ import inspect
 import operator
 import os
 import selectors
+import sys
 import threading
 import time
 import weakref
@@ -75,6 +76,16 @@ def closed_on_error(what: Any) -> Iterator[None]:
     except BaseException:
         what.close()
         raise
+
+
+def is_task_cancelled(task: asyncio.Task[Any] | None = None) -> bool:
+    """True if the task, by default the running one, was itself cancelled, and not only something
+    that it awaited. Before Python 3.11, that cannot be told."""
+    try:
+        task = task or asyncio.current_task()
+    except RuntimeError:  # this thread has no running event loop
+        return False
+    return sys.version_info >= (3, 11) and task is not None and task.cancelling() > 0
 
 
 async def wait_for(work: Awaitable[T], seconds: float | None) -> T:

@@ -12,7 +12,7 @@ from typing import Any, Callable, Iterator, Optional
 from ..base.encoding import Snapshot
 from ..base.errors import AuroraError, AuroraStopped, log
 from ..base.handlers import GeneratorRefused, check_handler, complete
-from ..base.loop import aside, blocking, within
+from ..base.loop import aside, blocking, is_task_cancelled, within
 from ..base.weak import weakly
 from ..registry import arguments
 from ..registry.finding import Finder
@@ -277,13 +277,17 @@ class Messenger(Hearer, Finder):
     @contextlib.contextmanager
     def _guard(self, entry: Entry, callback: Callback) -> Iterator[bool]:
         """Surrounds the call of a callback for a message."""
-        is_due, has_returned = self._queue.is_due(entry), False
+        is_due, has_returned, is_abandoned = self._queue.is_due(entry), False, False
         try:
             with Handling((self._queue, Claim(entry=entry))):
                 yield is_due
             has_returned = is_due
+        except asyncio.CancelledError:
+            # As when the program exits. The message has not failed, so it must keep its place.
+            is_abandoned = is_task_cancelled()
+            raise
         finally:
-            if self._queue.end_callback(entry, callback, has_returned):
+            if not is_abandoned and self._queue.end_callback(entry, callback, has_returned):
                 self._loop.soon(lambda: self._reject_soon(entry))
 
     def _reject_soon(self, entry: Entry) -> None:
