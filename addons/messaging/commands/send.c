@@ -133,8 +133,10 @@ static void take_receipt(struct sending *sending, const char *text, const json_t
     if (i == sending->waiting_count)
         return; /* we are not waiting for this receipt */
     forget(sending, i);
-    if (sending->session.request->wants_json)
+    if (sending->session.request->wants_json) {
         output_line(text);
+        fflush(stdout); /* a program may wait for the receipt before it writes the next line */
+    }
     if (strcmp(json_text_of(receipt, "type"), "sent") == 0) {
         take_sent(sending, receipt);
         return;
@@ -166,6 +168,7 @@ static void sending_on_lost(struct session *session)
                    "\"error\":\"%s\"}\n",
                    number, why);
     }
+    fflush(stdout);
 }
 
 /* --- Sending messages --- */

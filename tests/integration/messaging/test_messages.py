@@ -12,7 +12,7 @@ import subprocess
 import pytest
 
 from dialogue import Program
-from harness import AURORA, wait_until
+from harness import AURORA, run, wait_until
 from python_stage import Server, read_request
 from running import LINE_TIMEOUT_S, Running
 
@@ -159,13 +159,23 @@ def test_what_became_of_a_message_is_the_exit_status(cluster, monkeypatch):
         assert b"line 3: the message is too long" in done.stderr
 
 
+def unread_bytes(node):
+    """Returns how many bytes wait in the node's HTTP connections."""
+    sockets = run("ss", "-Htn", "state", "established", "src", node.http).splitlines()
+    return sum(int(line.split()[0]) for line in sockets)
+
+
 def test_nobody_knows_what_became_of_a_message_whose_node_died(cluster):
-    [node, other] = cluster.start(2)
-    with listening([other], "alice") as alice:
+    [node] = cluster.start(1)
+    text = "x" * 2000
+    with listening([node], "alice") as alice:
         alice.ready()
-        alice.process.kill()  # killed without a goodbye, so the node keeps alice's messages
-        with Program(*command([node], "send", "alice", "hi")) as sending:
-            wait_until(lambda: node.metric("aurora_letters_waiting") == 1, 5, "it is on its way")
+        with Program(*command([node], "--json", "send", "alice")) as sending:
+            sending.tell("first")
+            sending.says('"type":"sent"')
+            node.freeze()  # or it would report the next message as queued, sooner or later
+            sending.tell(text)
+            wait_until(lambda: unread_bytes(node) > len(text), 30, "the message is on its way")
             node.kill()
             assert sending.ends() == 6
             assert any("the message may have arrived" in line for line in sending.lines)
