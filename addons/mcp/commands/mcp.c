@@ -13,8 +13,8 @@
 #include <sys/queue.h>
 #include <unistd.h>
 
+#include "addons/mcp/commands/mcp_message.h"
 #include "addons/mcp/commands/mcp_offline.h"
-#include "addons/mcp/http/mcp_clients.h"
 #include "base/json_input.h"
 #include "crypto/key.h"
 #include "tools/client/admin.h"
@@ -27,7 +27,7 @@
 #include "tools/client/stop.h"
 
 #define ALIVE_MS       60000
-#define LAST_MS        1000 /* how long to wait for responses after the input ends */
+#define LAST_MS        1000 /* how long an open-ended call may continue after the input ends */
 #define INPUT_MAX      (4u << 20)
 #define NAME_MAX_BYTES 64
 #define HAD_MAX_BYTES  4096
@@ -57,6 +57,7 @@ struct passing {
     long begun_ms;
     long due_ms;         /* when the node counts as silent, or when the pause ends */
     const char *if_lost; /* advice if the response is lost, or NULL if repeating is harmless */
+    bool is_open_ended;  /* it waits for a worker or a message, beyond --timeout */
     bool is_silent;      /* the response is not passed on to the client */
     bool was_refused;    /* the node has demanded an access token */
     bool is_answered;    /* the client has received the response */
@@ -164,22 +165,6 @@ static struct curl_slist *with_idempotency_key(struct curl_slist *headers)
     return curl_slist_append(headers, line);
 }
 
-/* Returns what the model should know if the response to this message is lost, or NULL if the
- * message can safely be sent again. */
-static const char *advice_if_lost(const json_t *message)
-{
-    const char *tool = json_text_in(json_object_get(message, "params"), "name");
-    if (strcmp(json_text_in(message, "method"), "tools/call") != 0 ||
-        strcmp(tool, "list_peers") == 0 || strcmp(tool, "set_status") == 0)
-        return NULL;
-    if (strcmp(tool, "read_messages") == 0)
-        return "Call read_messages again, and set recent to see any messages that this call "
-               "consumed";
-    return strcmp(tool, "send_message") == 0
-               ? "The message may have been delivered, so it was not sent again"
-               : "The response was lost. The task may have run, so it was not sent again";
-}
-
 /* Copies the message's method and name to HTTP headers, as newer versions of MCP require. */
 static struct curl_slist *passing_headers(const json_t *message)
 {
@@ -265,7 +250,8 @@ static void passing_begin(struct session *session, const char *text, json_t *mes
     passing->headers = passing_headers(message);
     passing->is_silent = is_silent;
     passing->offline = passing->id != NULL ? mcp_offline_result(message, session->name) : NULL;
-    passing->if_lost = advice_if_lost(message);
+    passing->if_lost = mcp_message_advice_if_lost(message);
+    passing->is_open_ended = mcp_message_is_open_ended(message);
     passing->begun_ms = client_now_ms();
     LIST_INSERT_HEAD(&session->all, passing, next);
     passing_send(session, passing);
@@ -389,20 +375,11 @@ static void passing_end(struct session *session, struct passing *passing, CURLco
 
 /* --- The main loop --- */
 
-static bool is_from_coding_agent(const json_t *message)
-{
-    const json_t *params = json_object_get(message, "params");
-    const json_t *client = json_object_get(params, "clientInfo");
-    if (client == NULL)
-        client = json_object_get(json_object_get(params, "_meta"), MCP_META "clientInfo");
-    return mcp_clients_is_coding_agent(span_of_text(json_text_in(client, "name")));
-}
-
 static void hear_line(struct session *session, const char *text)
 {
     char error[JSON_INPUT_ERROR_BYTES];
     json_auto_t *message = json_text_read_input(&text, 0, error);
-    session->is_paged |= is_from_coding_agent(message);
+    session->is_paged |= mcp_message_is_from_coding_agent(message);
     if (message == NULL)
         say_error(NULL, -32700, error);
     else if (!json_is_object(message) && !json_is_array(message))
@@ -478,6 +455,21 @@ static void on_time(struct session *session)
     }
 }
 
+/* Cancels the requests that would keep this program running after its client has gone. */
+static void cancel_open_ended(struct session *session)
+{
+    struct passing *passing, *next;
+    for (passing = LIST_FIRST(&session->all); passing != NULL; passing = next) {
+        next = LIST_NEXT(passing, next);
+        if (passing->is_open_ended && passing->id != NULL && !passing->is_answered)
+            say_error(passing->id, -32603,
+                      "the call was cancelled, because the input has ended; keep it open until "
+                      "the response arrives");
+        if (passing->is_open_ended || passing->is_silent)
+            passing_free(session, passing);
+    }
+}
+
 static void run(struct session *session)
 {
     struct curl_waitfd waits[] = {{.fd = STDIN_FILENO, .events = CURL_WAIT_POLLIN},
@@ -492,14 +484,14 @@ static void run(struct session *session)
         if (poll(&input, 1, 0) > 0 && output_is_open())
             session->has_input_ended = !hear_client(session);
     }
-    /* A script may close our input right after its last request, so give the responses a moment to
-     * arrive. */
-    long until_ms = client_now_ms() + LAST_MS;
-    while (!LIST_EMPTY(&session->all) && client_now_ms() < until_ms && !stop_wait(0) &&
-           output_is_open()) {
+    /* A script may close our input right after its last request, and still expects responses. */
+    long cancel_at_ms = client_now_ms() + LAST_MS;
+    while (!LIST_EMPTY(&session->all) && !stop_wait(0) && output_is_open()) {
         on_time(session);
         curl_multi_poll(session->multi, waits + 1, 1, 100, NULL);
         hear_nodes(session);
+        if (client_now_ms() >= cancel_at_ms)
+            cancel_open_ended(session);
     }
 }
 

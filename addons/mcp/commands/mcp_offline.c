@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "addons/mcp/commands/mcp_message.h"
 #include "addons/mcp/http/mcp_schema.h"
 #include "tools/client/json_text.h"
 #include "tools/client/memory.h"

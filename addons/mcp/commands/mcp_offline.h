@@ -7,9 +7,6 @@
 
 #include <jansson.h>
 
-/* Prefix of the members of _meta that MCP itself defines. */
-#define MCP_META "io.modelcontextprotocol/"
-
 /* Returns the result that a node would give the agent `name`, or NULL if the request needs a node.
  * The caller releases it. */
 json_t *mcp_offline_result(const json_t *request, const char *name);

@@ -111,3 +111,24 @@ def test_a_node_that_stays_down_is_named(node):
     with Client(node.url(""), timeout="0.3") as client:
         error = client.request("tools/call", name="ask")["error"]["message"]
     assert node.url("") in error and "may have" not in error
+
+
+@pytest.mark.parametrize(
+    "tool, arguments", [("ask", {"to": "x", "text": "x"}), ("read_messages", {"wait": True})]
+)
+def test_every_request_gets_a_response_after_the_input_ends(node, tool, arguments):
+    calls = {2: (tool, arguments), 3: ("list_peers", {}), 4: ("read_messages", {})}
+    with Client(node.url(""), timeout="60") as client:
+        node.freeze()
+        try:
+            for number, (name, given) in calls.items():
+                call = {"method": "tools/call", "params": {"name": name, "arguments": given}}
+                client.tell(json.dumps({"jsonrpc": "2.0", "id": number, **call}))
+            client.process.stdin.close()
+            cancelled = client.response()
+        finally:
+            node.thaw()
+        responses = [client.response(), client.response()]
+        assert client.ends() == 0
+    assert cancelled["id"] == 2 and "input has ended" in cancelled["error"]["message"]
+    assert {response["id"] for response in responses if "result" in response} == {3, 4}
