@@ -9,12 +9,14 @@ that name to join it.
 """
 
 import contextlib
+import errno
 import fcntl
 import hashlib
 import json
 import os
 import pathlib
 import re
+import secrets
 import signal
 import socket
 import subprocess
@@ -35,6 +37,10 @@ START_TIMEOUT_S = 15
 # A node's cluster without --cluster. Saved data and mock members are signed for this name.
 DEFAULT_CLUSTER = "aurora"
 LOOPBACK = r"(127\..*|\[?::1]?|localhost|lo)?:?\d*"  # a value of --bind or --http
+# Below the ports that Linux assigns to connections and for port 0, and below Kubernetes' NodePorts.
+FREE_PORTS = range(21000, 30000)
+RESERVATIONS_MAX = 64  # per process; each needs a file descriptor
+port_reservations = []
 
 # Connections (from the `websockets` package) that each test aborts at its end, because closing them
 # properly may take 10 s.
@@ -63,15 +69,26 @@ def wait_until(condition, timeout_s, what):
 
 
 def free_port():
-    """Returns a port that is free for UDP and TCP, for programs that cannot bind port 0."""
+    """Returns a port that is free for UDP and TCP, for programs that cannot bind port 0. Such a
+    program can take seconds to start, so an abstract socket reserves the port among test processes.
+    """
     while True:
+        port = secrets.choice(FREE_PORTS)  # tests seed `random`
+        reservation = socket.socket(socket.AF_UNIX)
         with socket.socket(type=socket.SOCK_DGRAM) as udp, socket.socket() as tcp:
-            udp.bind(("127.0.0.1", 0))
             try:
-                tcp.bind(udp.getsockname())
-            except OSError:
+                reservation.bind(f"\0aurora-test-port-{port}")
+                udp.bind(("127.0.0.1", port))
+                tcp.bind(("127.0.0.1", port))
+            except OSError as error:
+                reservation.close()
+                if error.errno != errno.EADDRINUSE:
+                    raise
                 continue
-            return udp.getsockname()[1]
+        port_reservations.append(reservation)
+        if len(port_reservations) > RESERVATIONS_MAX:
+            port_reservations.pop(0).close()
+        return port
 
 
 def ended(*words, **options):

@@ -10,7 +10,7 @@ import sys
 
 import pytest
 
-from harness import Cluster, Node, wait_until
+from harness import Cluster, Node, free_port, run, wait_until
 from releases import RELEASES, program
 
 
@@ -36,6 +36,21 @@ def test_clusters_do_not_merge_when_a_port_is_reused(cluster, tmp_path_factory):
 
         wait_until(has_refused_packets, 30, "the survivor's packets have arrived")
         assert "stranger" not in survivor.members()
+
+
+def test_free_ports_are_not_among_those_that_linux_assigns_by_default():
+    assert max(free_port() for _ in range(20)) < 32768
+
+
+def test_free_port_is_not_returned_again_before_its_program_binds_it():
+    """The other process draws this port first."""
+    port = free_port()
+    code = ("import harness, secrets\n"
+            f"draws = iter([{port}, *harness.FREE_PORTS])\n"
+            "secrets.choice = lambda _: next(draws)\n"
+            "print(harness.free_port())")
+    support = pathlib.Path(__file__).parents[1] / "support"
+    assert int(run(sys.executable, "-c", code, cwd=support)) != port
 
 
 def test_node_that_is_made_by_hand_belongs_to_the_cluster_of_its_folder(cluster, node):
