@@ -100,6 +100,22 @@ ADAPTATIONS = [
      '*"-o all -o build/aurora -o build/aurora-node -o build/aurora-sim install".split()'),
     ("public/test_worker_guide.py", 'page_with_old_library(browser, lab.folder / "old")', '""'),
     ("public/test_worker_guide.py", 'assert "too old" in', "#"),
+    # Trystero keeps an offer with old credentials if it is still gathering candidates during the
+    # second sleep. So the page first sends all its offers, each of which has one data channel.
+    ("signalling/recipes/observer.js", "const { send } =", """seen.channelCount = 0;
+const { createDataChannel } = RTCPeerConnection.prototype;
+RTCPeerConnection.prototype.createDataChannel = function (...parameters) {
+  seen.channelCount += 1;
+  return createDataChannel.apply(this, parameters);
+};
+const { send } ="""),
+    ("signalling/test_recipes.py", "        first.wait_renewed(SLEEP_MS)\n", """\
+        first.wait_renewed(SLEEP_MS)
+        if recipe == "trystero-torrent" and _ == 0:
+            are_sent = '''seen.channelCount === new Set(seen.sent.flatMap((text) =>
+                JSON.parse(text).offers ?? []).map((offer) => offer.offer_id)).size'''
+            wait_until(lambda: first.evaluate(are_sent), TIMEOUT_S, "all offers are sent")
+"""),
     ("support/installations.py", '"AURORA_TEST_BOOTS", "1"', '"AURORA_TEST_BOOTS", "2"'),
 ]
 

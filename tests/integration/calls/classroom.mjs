@@ -129,8 +129,11 @@ async function fillRoom() {
 async function loseHost() {
   const pages = await arrive(openPage);
   const returned = new Set();
+  /* A page whose WebSocket was refused registers over HTTP first, while direct messages still go to
+   * its dead socket. Only a WebSocket's response has `call_reports`. */
   for (const page of pages)
-    page.on('registered', ({ endpoint }) => endpoint !== endpoints[0] && returned.add(page));
+    page.on('registered', ({ endpoint, answer }) =>
+      endpoint !== endpoints[0] && answer.call_reports && returned.add(page));
   /* A dead host closes no connections, and neither does a stopped process. */
   for (const pid of hostPids) process.kill(pid, 'SIGSTOP');
   const diedAt = Date.now();

@@ -12,8 +12,8 @@ dead-proxy       200 pages lose their HAProxy's host. Their node stays, and keep
 dead-node        200 pages lose the host of both their HAProxy and their node.
 
 All pages use one HAProxy and one node, which is the worst case. `seconds` counts from the first
-arrival to the last call, or from the host's death until all pages are back. `sockets` counts the
-WebSockets at their node at that time, including dead ones.
+arrival to the last call, or from the host's death until all pages are registered over new
+WebSockets. `sockets` counts those at their node at that time, including dead ones.
 """
 
 from __future__ import annotations

@@ -9,7 +9,7 @@ import subprocess
 import tempfile
 from typing import Dict, List, Tuple
 
-from harness import BUILD, run
+from harness import BUILD, alone_in, run
 
 INSTALLED = pathlib.Path("/lib/systemd/systemd-resolved")
 PACKAGES = ["systemd-resolved", "libsystemd-shared"]  # must have the same version
@@ -31,7 +31,6 @@ def fetch(folder: pathlib.Path) -> None:
         run("apt-get", "download", "-qq", *PACKAGES, cwd=scratch)
         for package in pathlib.Path(scratch).glob("*.deb"):
             run("dpkg-deb", "-x", package, scratch)
-        folder.mkdir(exist_ok=True)
         for library in pathlib.Path(scratch).glob("usr/lib/*/systemd/libsystemd-shared*"):
             shutil.copy(library, folder)
         # Debian 12 has it in /lib, and Debian 13 in /usr/lib.
@@ -44,8 +43,9 @@ def program() -> Tuple[pathlib.Path, Dict[str, str]]:
     if INSTALLED.exists():
         return INSTALLED, {}
     folder = BUILD / "systemd-resolved"
-    if not (folder / INSTALLED.name).exists():
-        fetch(folder)
+    with alone_in(folder):  # a second download would overwrite the library of a running program
+        if not (folder / INSTALLED.name).exists():
+            fetch(folder)
     return folder / INSTALLED.name, {"LD_LIBRARY_PATH": str(folder)}
 
 

@@ -99,7 +99,9 @@ def test_one_invitation_serves_both_processors(hosts: List[Host], tmp_path: Path
     other = "x86_64" if os.uname().machine == "aarch64" else "aarch64"
     (second.folder / "run/bin/uname").write_text(f"#!/bin/sh\necho {other}\n")
     (second.folder / "run/bin/uname").chmod(0o755)
-    error = second.sh(invited(first), status=1)
+    first.do(STATIC / "install")
+    first.do("rm", "-f", f"/usr/local/lib/aurora/aurora-node-{other}")  # from `make static-arm64`
+    error = second.sh(first.do("aurora", "invite", "--bind", "10.0.0.1"), status=1)
     assert "make static" in error and f"/usr/local/lib/aurora/aurora-node-{other}" in error
 
     both = shutil.copytree(STATIC, tmp_path / "both")

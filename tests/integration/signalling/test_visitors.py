@@ -3,6 +3,7 @@
 limits of their address."""
 
 import asyncio
+import json
 import time
 
 import pytest
@@ -212,7 +213,8 @@ async def test_class_of_30_in_one_room_loses_no_message(cluster):
         async def take_part(number, page):
             for index in range(145):
                 await send(page, type="publish", topic="class", data=[number, index])
-            received = [(await receive(page))["data"] for _ in range(30 * 145)]
+            # A timeout for each of the 130,500 messages would take most of the test's minute.
+            received = [json.loads(await page.socket.recv())["data"] for _ in range(30 * 145)]
             assert sorted(received) == [[n, index] for n in range(30) for index in range(145)]
 
         await asyncio.gather(*(take_part(*pair) for pair in enumerate(pages)))

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 /* live.mjs - scenarios for the simulator's page, /sim */
-import assert from 'node:assert/strict';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { fits } from './scenarios.mjs';
 
 const WITHOUT_A_NODE = 'file:///';
@@ -49,7 +49,9 @@ export async function a_run_can_be_sent_to_others_and_needs_no_node(visit) {
   const other = await visit.open(`file://${saved}${new URL(page.url()).hash}`);
   await hurry(other, TWENTY_TIMES);
   await tells(other, /^The partition is healed\. All nodes reconnect within .*\.$/);
-  assert.deepEqual(await storyOf(other), await storyOf(page));
+  /* Both simulations are still running, so one page can be a sentence ahead. */
+  await visit.until(async () => isDeepStrictEqual(await storyOf(other), await storyOf(page)),
+                    'both pages tell the same story', SIMULATED_WITHIN_MS);
   await rm(folder, { recursive: true });
 }
 

@@ -169,8 +169,8 @@ export class Visit {
   }
 
   /** Waits until `test` returns true. */
-  async until(test, what) {
-    const end = Date.now() + WITHIN_MS;
+  async until(test, what, withinMs = WITHIN_MS) {
+    const end = Date.now() + withinMs;
     while (!await test()) {
       assert.ok(Date.now() < end, `not in time: ${what}`);
       await setTimeout(POLL_MS);
