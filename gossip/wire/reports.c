@@ -40,10 +40,22 @@ static const struct reports *newer_of(const struct reports *known, const struct 
     return other->stamps[field] > stamp ? other : known;
 }
 
+/* A registration after an expiry ends a kept report under that report's own stamp. The lease may
+ * have expired on only one side of a partition, so a record that still has the report restores it.
+ */
+static bool restores_kept(const struct reports *known, const struct reports *other)
+{
+    return other->record_stamp != 0 && other->values.is_kept && !known->values.is_kept &&
+           other->stamps[REPORT_KEPT] != 0 &&
+           other->stamps[REPORT_KEPT] == known->stamps[REPORT_KEPT];
+}
+
 bool reports_merge(struct reports *reports, const struct reports *from)
 {
     const struct reports known = *reports;
-    const struct reports *kept = newer_of(&known, from, REPORT_KEPT, known.values.is_kept);
+    const struct reports *kept = restores_kept(&known, from)
+                                     ? from
+                                     : newer_of(&known, from, REPORT_KEPT, known.values.is_kept);
     const struct reports *state = newer_of(&known, from, REPORT_STATE, false);
     const struct reports *maintenance =
         newer_of(&known, from, REPORT_MAINTENANCE, known.values.is_in_maintenance);

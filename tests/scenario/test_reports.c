@@ -127,6 +127,41 @@ Test(reports, only_a_kept_report_outlasts_a_registration_that_has_missed_it)
     }
 }
 
+/* Node 2 drops the peer as an orphan, or lets its own lease expire, while node 0 renews it. */
+Test(reports, kept_report_outlasts_an_expiry_on_one_side_of_a_partition)
+{
+    for (size_t home = 0; home <= 2; home += 2) {
+        struct cluster *c = three_with_peer();
+
+        write_port(c, home, 3);
+        report(c, 1, kept);
+        cr_assert(scene_settles(c, 5000));
+        cluster_isolate(c, 2);
+        cluster_client_start(c, "p", 5000, (size_t[]){0}, 1, false);
+        cluster_run_for(c, 3000ull * TTL_S);
+        cr_assert(cluster_sees_peer(c, 0, "p") && !cluster_sees_peer(c, 2, "p"));
+        write_port(c, 2, 2);
+        heal(c);
+        expect_peer(c, 2, HEALTH_UNHEALTHY, false);
+        report(c, 1, healthy);
+        cr_assert(scene_settles(c, 5000));
+        expect_peer(c, 2, HEALTH_HEALTHY, false);
+    }
+}
+
+Test(reports, kept_report_ends_with_an_expiry_on_all_nodes)
+{
+    for (size_t node = 0; node < 2; node++) {
+        struct cluster *c = three_with_peer();
+
+        report(c, 1, kept);
+        cluster_run_for(c, 2000ull * TTL_S);
+        write_port(c, node, 2);
+        cr_assert(scene_settles(c, 5000));
+        expect_peer(c, 2, HEALTH_UNKNOWN, false);
+    }
+}
+
 Test(reports, registration_resets_a_report_whose_keep_had_ended_elsewhere)
 {
     struct cluster *c = three_with_peer();
