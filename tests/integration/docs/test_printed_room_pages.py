@@ -34,7 +34,14 @@ PROBE = """<script>
   onunhandledrejection = onerror = (event) => errors.push(`${event.reason ?? event}`);
   window.setTimeout = (task, ms, ...values) => {
     const isOfPage = !new Error().stack.includes('/clients/');
-    return later(task, isOfPage ? 200 : ms === 35000 && !hasPath ? 500 : ms, ...values);
+    if (isOfPage || ms !== 35000 || hasPath) return later(task, isOfPage ? 200 : ms, ...values);
+    // Gives up on a member early, but not before its offer or answer has brought its name.
+    const id = setInterval(() => {
+      if (!connections.some((each) => each.remoteDescription)) return;
+      clearInterval(id);
+      task(...values);
+    }, 500);
+    return id;
   };
   navigator.mediaDevices.getUserMedia = async (kinds) => {
     if (Object.keys(kinds).every((kind) => devices.includes(kind))) return capture(kinds);
