@@ -4,9 +4,11 @@ import assert from 'node:assert/strict';
 import { createReadStream } from 'node:fs';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
+import { parseFrame } from '../../../clients/web/src/channel/frames.js';
 import { askLoad } from '../../../clients/web/src/channel/load.js';
 import { links } from '../../../clients/web/src/channel/message_link.js';
 import { PartJoiner } from '../../../clients/web/src/channel/part_joiner.js';
+import { PartReader } from '../../../clients/web/src/channel/part_reader.js';
 import { readSource, sourceOf } from '../../../clients/web/src/channel/part_source.js';
 import { SEED, bytesOf, codesOf, frameOf, logged, rawChannel, readParts, request,
          testScene as testSlowScene } from '../rtc/request_scene.mjs';
@@ -465,4 +467,19 @@ test(`a room's handler streams (seed ${SEED})`, async () => {
   await world.clock.advance(5000);
   assert.deepEqual([dataOf(result), result.isDone, other.received],
                    [['a', bytesOf(100000).buffer], true, []]);
+});
+
+test('the frames of a large part are freed as they are read', async () => {
+  const frames = [0, 1, 2].map((seq) => frameOf({ type: 'part', id: 1, seq, size: 6 }, [seq, 9]))
+    .map((frame) => new Uint8Array(frame).buffer);
+  const ignore = () => {}, timers = { has: () => true, clear: ignore };
+  const reader = new PartReader({ respond: ignore },
+                                { id: 1, maxBytes: MIB, timers, now: () => 0 });
+  for (const bytes of frames) {
+    const frame = parseFrame(bytes);
+    reader.add({ frame, frameBytes: bytes.byteLength, header: frame.header });
+  }
+  const { value } = await reader.read(({ data }) => data).next();
+  assert.deepEqual([...new Uint8Array(value)], [0, 9, 1, 9, 2, 9]);
+  assert.deepEqual(frames.slice(1).map(({ detached }) => detached), [true, true]);
 });

@@ -28,6 +28,14 @@ const CREDIT_MS = 1000;
  * @property {(code: string, text: string) => Error} errorOf
  */
 
+/** Frees a frame's memory now. Firefox lets a long stream's garbage reach 200 MB.
+ * @param {Uint8Array} bytes */
+function release({ buffer }) {
+  try {
+    /** @type {any} */ (buffer).transfer(0);
+  } catch { /* older browsers and native buffers leave it to the garbage collector */ }
+}
+
 /** The rule: the program gets the complete parts in order, and then the end or an error. Frames
  * travel on two channels, so they may arrive in any order. */
 export class PartReader {
@@ -117,6 +125,7 @@ export class PartReader {
       if (end > bytes.length) bytes = grow(bytes, end, size);
       if (!bytes) throw tooLargeError(this.#link.peerId, size, size);
       bytes.set(frame.data, offset);
+      release(frame.data);
       offset = end;
     }
     if (offset > size) throw malformed();
